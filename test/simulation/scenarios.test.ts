@@ -63,6 +63,37 @@ it.each(['races', 'sweeps'])('gives the same journals for one seed of %s', { tim
   expect(other.journals).not.toEqual(first.journals);
 });
 
+describe('a scenario file', () => {
+  const amountsOf = async (range: string): Promise<bigint[]> => {
+    const text = `${PAIR}workload:\n  pay: { weight: 1, amountMsat: ${range} }\nlength: 30`;
+    return planOf(await loadScenario(file('range.yaml', text)), 1).steps.map(
+      ({ fields }) => fields['amountMsat'] as bigint,
+    );
+  };
+
+  it('may name its topology by file, and have numbers in quotes', async () => {
+    file('pair.yaml', 'channels: [[alice, bob, 300k]]');
+    const text = 'x-often: &often "3"\ntopology: pair.yaml\nworkload: { pay: *often }\nlength: ["2", "4"]';
+    expect(await loadScenario(file('named.yaml', text))).toMatchObject({
+      topology: { channels: [{ capacitySat: 300_000n }] },
+      workload: { pay: { weight: 3 } },
+      length: [2, 4],
+    });
+  });
+
+  it.each(['[2000, 5000]', '[2 sat, 5 sat]', '2-5 sat', '2k..5k'])('draws amounts from the range %s', async (range) => {
+    const amounts = await amountsOf(range);
+    expect(amounts.filter((each) => each < 2_000n || each > 5_000n)).toEqual([]);
+    expect(new Set(amounts).size).toBeGreaterThan(20);
+  });
+
+  it.each([
+    ['[5000, 2000]', 'the smaller amount first'],
+    ['[1,000, 5,000]', 'without commas'],
+    ['[0, 5000000]', 'expected 1 to'],
+  ])('refuses the range %s', (range, cause) => expect(amountsOf(range)).rejects.toThrow(cause));
+});
+
 describe('a plan', () => {
   const scenario = scenarioOf({
     topology: { channels: [['alice', 'bob']], nodes: ['alice', 'bob', 'carol'] },

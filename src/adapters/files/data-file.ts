@@ -150,6 +150,8 @@ class DataFile {
         throw refuse('expected a number without commas, since a comma ends a value between { and }', key);
       if (keys.has(word)) throw refuse(`${word} is given twice: remove one, or begin a new item with "- "`, key);
       keys.add(word);
+      // To YAML, a colour such as 003366 or 12e456 is a number.
+      if (word === 'color' && isScalar(value) && typeof value.value === 'number') value.value = value.source;
       size += 1 + this.#check(value);
     }
     if (size > dataLimits.values) throw refuse(TOO_MANY_VALUES);

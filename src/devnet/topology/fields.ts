@@ -62,6 +62,16 @@ export function fields<Shape extends z.ZodRawShape>(what: string, shape: Shape) 
   return asWritten(object);
 }
 
+/** Lets a file have top-level keys that begin with `x-`, which only hold YAML anchors, as in Docker Compose. */
+export function withAnchors<Schema extends z.ZodType>(schema: Schema): z.ZodType<z.output<Schema>, z.input<Schema>> {
+  const read = (input: unknown): unknown =>
+    isMap(input) ? Object.fromEntries(Object.entries(input).filter(([key]) => !key.startsWith('x-'))) : input;
+  return z.preprocess(read, schema) as unknown as z.ZodType<z.output<Schema>, z.input<Schema>>;
+}
+
+export const isMap = (input: unknown): input is Readonly<Record<string, unknown>> =>
+  typeof input === 'object' && input !== null && !Array.isArray(input);
+
 /**
  * Returns a schema that takes either of two forms, told apart by `isShort`. A union would do the same, but its errors
  * do not name the field that is wrong.

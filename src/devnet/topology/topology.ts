@@ -12,7 +12,7 @@ import { plainName } from '../../common/input/names.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
 import { MAX_FACTOR_OF_OPENER } from '../../lightning/channels/opening/contributions.ts';
 import { implementations, implementationTitles } from '../cluster/choices.ts';
-import { amount, fields, nodeName, shortOrLong, type AmountInput } from './fields.ts';
+import { amount, fields, isMap, nodeName, shortOrLong, withAnchors, type AmountInput } from './fields.ts';
 import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
 
 export const MAX_NODES = 100;
@@ -254,10 +254,27 @@ export function withPresentPeers(nodes: readonly TopologyNode[]): TopologyNode[]
   return nodes.map((node) => (node.peers ? { ...node, peers: node.peers.filter((peer) => names.has(peer)) } : node));
 }
 
-export const topologySchema = fields('a topology', {
-  nodes: listOf(nodeSchema, MAX_NODES, 'nodes').optional(),
-  channels: listOf(channelSchema, MAX_CHANNELS, 'channels').default([]),
-}).transform(({ nodes: listed, channels }, context): Topology => {
+/** The nodes may also be a map from each name to its settings. */
+const nodesByName = z
+  .record(z.string(), z.unknown())
+  .transform((map, context) => {
+    const entries = Object.entries(map).map(([name, settings]) => {
+      const isPlain = settings === null || (isMap(settings) && (settings['name'] ?? name) === name);
+      const message = `expected the settings of ${name} without another name, or a list of nodes that each begin with "- "`;
+      if (!isPlain) context.addIssue({ code: 'custom', path: [name], message });
+      return [name, { name, ...(isMap(settings) && settings) }];
+    });
+    return Object.fromEntries(entries) as Record<string, z.input<typeof nodeFields>>;
+  })
+  .pipe(z.record(z.string(), nodeFields))
+  .transform((map) => Object.values(map));
+
+export const topologySchema = withAnchors(
+  fields('a topology', {
+    nodes: shortOrLong(isMap, nodesByName, listOf(nodeSchema, MAX_NODES, 'nodes')).optional(),
+    channels: listOf(channelSchema, MAX_CHANNELS, 'channels').default([]),
+  }),
+).transform(({ nodes: listed, channels }, context): Topology => {
   const refuse = (path: (string | number)[], message: string): void =>
     context.addIssue({ code: 'custom', path, message });
   const nodes = listed ?? [...new Set(channels.flatMap(({ from, to }) => [from, to]))].map((name) => ({ name }));

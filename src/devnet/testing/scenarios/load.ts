@@ -1,12 +1,14 @@
 /** Finds the scenario that a person names: a shipped one, a YAML or JSON file, or a module. */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { readDataFile } from '../../../adapters/files/data-file.ts';
 import { userPath } from '../../../adapters/files/paths.ts';
 import { InputError } from '../../../common/input/errors.ts';
 import { fieldProblems } from '../../../common/input/field-problems.ts';
+import { isMap } from '../../topology/fields.ts';
+import { readTopology } from '../../topology/file.ts';
 import { scenarioOfSequence } from '../hostile/scenario.ts';
 import { sequenceSchema } from '../hostile/sequence.ts';
 import { scenarioSchema } from './plan.ts';
@@ -29,8 +31,18 @@ export function scenarioOf(input: unknown, name = 'the scenario'): Scenario {
 /** A file with `moves` is one sequence of the hostile world. */
 async function readScenario(path: string): Promise<Scenario> {
   const data = await readDataFile(path, z.unknown());
-  if (typeof data !== 'object' || data === null || !('moves' in data)) return readDataFile(path, scenarioSchema);
-  return scenarioOf(scenarioOfSequence(await readDataFile(path, sequenceSchema)));
+  if (isMap(data) && 'moves' in data) return scenarioOf(scenarioOfSequence(await readDataFile(path, sequenceSchema)));
+  const complete = await withTopology(data, path);
+  return readDataFile(
+    path,
+    z.preprocess(() => complete, scenarioSchema),
+  );
+}
+
+/** Reads a topology that the scenario at `path` names by its file. That name counts from the scenario's folder. */
+async function withTopology(scenario: unknown, path: string): Promise<unknown> {
+  if (!isMap(scenario) || typeof scenario['topology'] !== 'string') return scenario;
+  return { ...scenario, topology: await readTopology(userPath(scenario['topology'], [dirname(path), '.'])) };
 }
 
 export async function loadScenario(name: string): Promise<Scenario> {
@@ -45,5 +57,5 @@ export async function loadScenario(name: string): Promise<Scenario> {
     throw refusal(`${name} cannot be loaded: ${why}`);
   })) as { readonly default?: unknown };
   if (module.default === undefined) throw refusal(`${name}: expected the scenario as its default export`);
-  return scenarioOf(module.default, name);
+  return scenarioOf(await withTopology(module.default, path), name);
 }

@@ -7,7 +7,7 @@ import { Seeded } from '../seeded.ts';
 import { givenSteps, scenarioFields, type Scenario } from './scenario.ts';
 import type { Dice, Fields, Pair, Step, StepKind } from './step.ts';
 import { stepKinds } from './steps/kinds.ts';
-import { NODE_FIELDS, spelledFields } from './written-step.ts';
+import { amountRange, NODE_FIELDS, spelledFields } from './written-step.ts';
 
 export interface Plan {
   readonly seed: number;
@@ -79,6 +79,8 @@ function drawStep(scenario: Scenario, dice: Dice, spelling: string, { pauseMs, .
   const [kind, isOwn] = [kindOf(scenario, name), Object.hasOwn(scenario.stepKinds, name)];
   const picked = Object.fromEntries(
     Object.entries(written).map(([key, value]) => {
+      const range = isOwn ? undefined : amountRange(key, value);
+      if (range !== undefined) return [key, dice.random.between(Number(range[0]), Number(range[1]))];
       const options = optionsOf(value);
       return [key, options === undefined ? value : dice.random.pick(options)];
     }),
@@ -114,10 +116,12 @@ function checkedFields({ schema }: StepKind, fields: Fields): Fields {
 export const scenarioSchema = scenarioFields.transform((scenario, context) => {
   const dice = diceOf(topologyFor(scenario, new Seeded('scenario 1')), new Seeded('check'));
   const attempt = (path: (string | number)[], kind: string, given: Fields): void => {
+    const isOwn = Object.hasOwn(scenario.stepKinds, kind);
     try {
       drawStep(scenario, dice, kind, given);
       for (const [key, value] of Object.entries(given))
-        for (const option of optionsOf(value) ?? []) drawStep(scenario, dice, kind, { ...given, [key]: option });
+        for (const option of optionsOf(value) ?? (isOwn ? [] : amountRange(key, value)) ?? [])
+          drawStep(scenario, dice, kind, { ...given, [key]: option });
     } catch (error) {
       if (!(error instanceof MeshError)) throw error;
       context.addIssue({ code: 'custom', path: [...path, kind], message: error.message });

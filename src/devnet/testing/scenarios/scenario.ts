@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { integer } from '../../../api/fields.ts';
 import { parseMilliseconds } from '../../../common/input/durations.ts';
-import { asWritten, fields, shortOrLong } from '../../topology/fields.ts';
+import { asWritten, fields, shortOrLong, withAnchors } from '../../topology/fields.ts';
 import { topologySchema, type TopologyInput } from '../../topology/topology.ts';
 import type { Seeded } from '../seeded.ts';
 import type { TestMesh } from '../test-mesh.ts';
@@ -35,13 +35,20 @@ const delayMs = z.preprocess(
   integer(1, 10_000),
 );
 
+/** A whole number, which may be in quotes. `fields` reads these by itself, but not within a list or a choice of forms. */
+const whole = (max: number) =>
+  z.preprocess(
+    (given: number | string) => (typeof given === 'string' && /^\s*[0-9]+\s*$/.test(given) ? Number(given) : given),
+    integer(0, max),
+  );
+
 /** A number stands for itself, and `[least, most]` for one that the seed draws. */
 const range = (most: number) =>
   shortOrLong(
     (input) => !Array.isArray(input),
-    integer(0, most).transform((only): [number, number] => [only, only]),
+    whole(most).transform((only): [number, number] => [only, only]),
     z
-      .tuple([integer(0, most), integer(0, most)], { error: 'expected a number, or [min, max]' })
+      .tuple([whole(most), whole(most)], { error: 'expected a number, or [min, max]' })
       .refine(([least, greatest]) => least <= greatest, { error: 'expected the smaller number first' }),
   );
 
@@ -74,7 +81,7 @@ const givenStep = z
   });
 export const givenSteps = z.array(givenStep, { error: 'expected a list of steps' }).max(MAX_STEPS);
 
-const weight = integer(0, 1_000_000);
+const weight = whole(1_000_000);
 const choice = shortOrLong(
   (input) => typeof input !== 'object',
   weight.transform((often) => ({ weight: often, atMost: undefined, pauseMs: undefined })),
@@ -84,48 +91,50 @@ const choices = z
   .record(z.string(), choice, { error: 'expected a weight for each kind of step, such as pay: 10' })
   .default({});
 
-export const scenarioFields = fields('a scenario', {
-  description: z.string().optional(),
-  topology: shortOrLong(isFunction, code<(random: Seeded) => TopologyInput>(), topologySchema),
-  /** These steps come first, in their order. */
-  steps: shortOrLong(isFunction, code<(dice: Dice) => z.input<typeof givenSteps>>(), givenSteps).default([]),
-  /** The seed draws `length` more steps from these two, by their weights. */
-  workload: choices,
-  faults: choices,
-  length: range(MAX_STEPS).default([15, 60]),
-  /** The longest time that a message takes on a link without a shape. The seed picks one of a list. */
-  maxDelayMs: z
-    .union([delayMs, z.array(delayMs).min(1)], {
-      error: 'expected 1 to 10000 milliseconds, or a list of such numbers',
-    })
-    .default(20),
-  /** Nodes take a transaction for irrevocable at this depth. Less than their own 100 makes closes quicker. */
-  finalityBlocks: integer(3, 100).default(100),
-  expect: fields('what must hold', {
-    /** No channel is closed by force, and no node raises an alarm. */
-    calm: z.boolean().default(false),
-    /** The nodes that run end their forced closes before those start again that are down after the last step. */
-    closesAlone: z.boolean().default(false),
-    /** At least this share of the payments succeeds. */
-    paidPercent: integer(0, 100).default(0),
-    /** The journals of every so many seeds are audited, which costs more than the run. 0 audits none. */
-    auditEvery: integer(0, 1_000_000).default(10),
-  }).prefault({}),
-  stepKinds: z
-    .record(
-      z.string(),
-      z.custom<StepKind>((kind) => isFunction((kind as Partial<StepKind> | null)?.run), {
-        error: 'expected an object with the function run, which only a module can give',
-      }),
-    )
-    .default({}),
-  world: z
-    .custom<World>((world) => isFunction((world as Partial<World> | null)?.play), {
-      error: 'expected an object with the function play, which only a module can give',
-    })
-    .optional(),
-  checks: z.record(z.string(), code<Check>()).default({}),
-});
+export const scenarioFields = withAnchors(
+  fields('a scenario', {
+    description: z.string().optional(),
+    topology: shortOrLong(isFunction, code<(random: Seeded) => TopologyInput>(), topologySchema),
+    /** These steps come first, in their order. */
+    steps: shortOrLong(isFunction, code<(dice: Dice) => z.input<typeof givenSteps>>(), givenSteps).default([]),
+    /** The seed draws `length` more steps from these two, by their weights. */
+    workload: choices,
+    faults: choices,
+    length: range(MAX_STEPS).default([15, 60]),
+    /** The longest time that a message takes on a link without a shape. The seed picks one of a list. */
+    maxDelayMs: z
+      .union([delayMs, z.array(delayMs).min(1)], {
+        error: 'expected 1 to 10000 milliseconds, or a list of such numbers',
+      })
+      .default(20),
+    /** Nodes take a transaction for irrevocable at this depth. Less than their own 100 makes closes quicker. */
+    finalityBlocks: integer(3, 100).default(100),
+    expect: fields('what must hold', {
+      /** No channel is closed by force, and no node raises an alarm. */
+      calm: z.boolean().default(false),
+      /** The nodes that run end their forced closes before those start again that are down after the last step. */
+      closesAlone: z.boolean().default(false),
+      /** At least this share of the payments succeeds. */
+      paidPercent: integer(0, 100).default(0),
+      /** The journals of every so many seeds are audited, which costs more than the run. 0 audits none. */
+      auditEvery: integer(0, 1_000_000).default(10),
+    }).prefault({}),
+    stepKinds: z
+      .record(
+        z.string(),
+        z.custom<StepKind>((kind) => isFunction((kind as Partial<StepKind> | null)?.run), {
+          error: 'expected an object with the function run, which only a module can give',
+        }),
+      )
+      .default({}),
+    world: z
+      .custom<World>((world) => isFunction((world as Partial<World> | null)?.play), {
+        error: 'expected an object with the function play, which only a module can give',
+      })
+      .optional(),
+    checks: z.record(z.string(), code<Check>()).default({}),
+  }),
+);
 
 export type ScenarioInput = z.input<typeof scenarioFields>;
 export type Scenario = z.output<typeof scenarioFields>;

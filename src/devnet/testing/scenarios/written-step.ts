@@ -2,6 +2,7 @@
 import type { z } from 'zod';
 import { camelCase, readFields } from '../../../common/input/field-values.ts';
 import { plainName } from '../../../common/input/names.ts';
+import { amount } from '../../topology/fields.ts';
 import { MeshError } from '../mesh-error.ts';
 import type { Fields, StepKind } from './step.ts';
 import { stepKinds } from './steps/kinds.ts';
@@ -44,4 +45,28 @@ export function spelledFields(kind: StepKind, written: Fields): Fields {
   return readFields(shape, Object.fromEntries(entries), (key, message) => {
     throw new MeshError('invalid_scenario', `${key}: ${message}`);
   }) as Fields;
+}
+
+/** Finds the ends of `1000-5000`, `1k..5k` and `1 to 5 sat`. */
+const RANGE = /^\s*([0-9][^-–]{0,40}?)\s*(?:-|–|\.\.|\sto\s)\s*([0-9].{0,40})$/;
+
+/** Returns the ends of an amount that is written as `[min, max]` or `min-max`, in its key's unit. Throws `MeshError`. */
+export function amountRange(key: string, value: unknown): readonly [min: bigint, max: bigint] | undefined {
+  const unit = /[a-z](Msat|Sat)$/.exec(camelCase(key))?.[1]?.toLowerCase() as 'sat' | 'msat' | undefined;
+  const ends = typeof value === 'string' ? RANGE.exec(value)?.slice(1) : value;
+  if (unit === undefined || !Array.isArray(ends)) return undefined;
+  const refusal = (message: string): MeshError => new MeshError('invalid_scenario', `${key}: ${message}`);
+  // In `1000-5000 sat`, the unit is that of both ends.
+  const [first, last] = ends.map(String);
+  const shared = /(?:m?sats?|btc)$/i.exec(last ?? '')?.[0] ?? '';
+  const isBare = !/(?:sat|satoshi|btc)s?$/i.test(first ?? '');
+  const [min, max] = [isBare ? `${first} ${shared}` : first, last].map((end) => {
+    const { data, error } = amount(unit, 0n, BigInt(Number.MAX_SAFE_INTEGER)).safeParse(end);
+    if (ends.length === 2 && error !== undefined) throw refusal(error.issues[0]?.message ?? 'expected an amount');
+    return data;
+  });
+  if (ends.length !== 2 || min === undefined || max === undefined)
+    throw refusal('expected an amount, [min, max] without commas in the numbers, or { oneOf: [...] }');
+  if (min > max) throw refusal('expected the smaller amount first');
+  return [min, max];
 }

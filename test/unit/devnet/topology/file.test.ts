@@ -38,6 +38,15 @@ describe('a topology file', () => {
     ]);
   });
 
+  it('may have its nodes as a map, and anchors under a key that begins with x-', async () => {
+    const anchors = 'x-cheap: &cheap { policy: { feePpm: 5 ppm } }\n';
+    const { nodes } = await read(`${anchors}nodes:\n  a:\n  b: { <<: *cheap, color: 003366 }\nchannels: [[a, b]]`);
+    expect(nodes).toEqual([{ name: 'a' }, { name: 'b', color: '#003366', policy: { feePpm: 5 } }]);
+    await expect(read('nodes:\n  a:\n  b: { colour: 1 }')).rejects.toThrow('line 3: nodes.b.colour');
+    await expect(read('nodes:\n  a: { name: b }')).rejects.toThrow('without another name');
+    await expect(read(channel('x-capacitySat: 5'))).rejects.toThrow('a channel has no field x-capacitySat');
+  });
+
   it.each(['', 'pushMsat: 50%'])('pushes whole satoshis of an odd capacity with %j', async (push) => {
     const { channels } = await read(channel(`capacitySat: 100001\n    ${push}`));
     expect(channels[0]?.pushMsat).toBe(50_000_000n);
