@@ -57,7 +57,10 @@ export interface MethodCommand<In = unknown, Out = unknown> {
     Record<string, (text: string, usual: (text: string) => unknown, earlier?: string) => unknown>
   >;
   /** Makes the input of a method whose fields are not words of their own. */
-  arrange?(given: Given, command: { readonly options: Given; readonly example: string }): Given;
+  arrange?(
+    given: Given,
+    command: { readonly options: Given; readonly example: string; readonly warn: (warning: string) => void },
+  ): Given;
   readonly link?: LinkUse;
   /** An ambiguous amount or a faulty link gets a warning, and no question. */
   readonly neverAsks?: true;

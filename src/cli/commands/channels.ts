@@ -10,7 +10,7 @@ import { lifecycleText } from '../../common/state-text.ts';
 import { list, table } from '../../common/text.ts';
 import type { Input, Output } from '../../sdk/client/client.ts';
 import { channelsWithIds } from '../aliases.ts';
-import { withChannels } from '../channel-list.ts';
+import { withChannels } from '../channel-list/channel-list.ts';
 import type { Call, CommandOf, MethodCommand } from '../command.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followChannel, followSplice } from '../follow.ts';

@@ -1,7 +1,7 @@
 /** The commands for openings by PSBT and for cold storage. */
 import { userPath } from '../../adapters/files/paths.ts';
 import { readFileBytes } from '../../adapters/files/read-file.ts';
-import { withChannels } from '../../cli/channel-list.ts';
+import { withChannels } from '../../cli/channel-list/channel-list.ts';
 import { commands, type Call } from '../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../cli/exit.ts';
 import { formatSat } from '../../common/amounts.ts';

@@ -1,0 +1,77 @@
+/** Reads amounts as spreadsheets write them, and finds the words that could change an amount. */
+import { InvalidArgumentError } from 'commander';
+import { decimalsOf } from '../../common/currencies.ts';
+
+const UNIT = '(?:m?sat(?:oshi)?s?|[mµu]?btc)';
+const NUMBER = new RegExp(`^[0-9][0-9\\s.,'’_]*(?:e[+-]?[0-9]+)?\\s*[km]?\\s*${UNIT}?$`, 'i');
+const UNIT_WORD = new RegExp(`^${UNIT}$`);
+const SCALE =
+  /^(?:k|m|mio|thousands?|millions?|[km]illi\w*|[km]sats?|bits?|[mµu]btc|usd|eur|gbp|dollars?|euros?|\p{Sc})$/u;
+const TERMS = /^(?:push\w*|remote|inbound|fees?|feerate|private|public|unannounced)$/;
+
+export const looksLikeAmount = (cell: string): boolean => cell.length <= 64 && NUMBER.test(cell);
+
+/** Splits also `amountMsat` and `5000sat`. */
+const wordsOf = (text: string): string[] =>
+  text
+    .replaceAll(/(?<=\p{Ll}{2})(?=\p{Lu})/gu, ' ')
+    .toLowerCase()
+    .match(/\p{L}+|\p{Sc}/gu) ?? [];
+
+const unitOfWord = (word: string): string | undefined =>
+  word === 'bitcoin' ? 'btc' : UNIT_WORD.test(word) ? word.replace(/(?:oshi)?s?$/, '') : undefined;
+
+/** Returns the units that a text names, such as `sat` or `btc`. */
+export const unitsIn = (text: string): string[] => [
+  ...new Set(wordsOf(text).flatMap((word) => unitOfWord(word) ?? [])),
+];
+
+/** Returns the unit of a cell that holds nothing else. */
+export const onlyUnit = (cell: string): string | undefined => unitOfWord(cell.toLowerCase());
+
+/** Returns a word that scales amounts or names another currency, such as `thousands`, `msat` or `EUR`. */
+export const scaleIn = (text: string): string | undefined => wordsOf(text).find((word) => SCALE.test(word));
+
+/** Returns a word that sets another term of the channel, such as `push` or `private`. */
+export const termIn = (text: string): string | undefined => wordsOf(text).find((word) => TERMS.test(word));
+
+/** Returns a word or a number in the heading of the amounts that makes them anything but sat, msat or BTC. */
+export function obstacleIn(heading: string): string | undefined {
+  const words = wordsOf(heading).filter((word) => unitOfWord(word) === undefined);
+  const isObstacle = (word: string): boolean =>
+    SCALE.test(word) || TERMS.test(word) || decimalsOf(word.toUpperCase()) !== undefined;
+  return words.find(isObstacle) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
+}
+
+/**
+ * Returns a cell as a command takes an amount. `unit` is that of a bare number. `hasThousands` says that a comma in the
+ * cell cannot be a decimal mark. Throws `InvalidArgumentError`.
+ */
+export function amountText(cell: string, unit: string, hasThousands: boolean): string {
+  const [, number = '', own = ''] = /^(.*?)\s*([a-zµ]*)$/is.exec(cell.slice(0, 100)) ?? [];
+  const suffix = /[a-z]{2}$/i.test(own) ? own : own + unit;
+  let digits = withoutExponent(number);
+  if (/^(?:sat(?:oshi)?s?)?$/i.test(suffix)) {
+    // `100.000` stays, since it may be a hundred thousand.
+    digits = digits.replace(/(?<=[0-9])[.,]0{1,2}$|(?<=^[0-9]{4,})[.,]0+$/, '');
+    if (hasThousands) digits = digits.replace(/^([1-9][0-9]{0,2}),([0-9]{3})$/, '$1$2');
+  }
+  return `${digits} ${suffix}`;
+}
+
+/** Writes out `1E+06` and `1.5e-3`. */
+function withoutExponent(number: string): string {
+  const [, whole, decimals = '', exponent] = /^([1-9])(?:[.,]([0-9]+))?e([+-]?[0-9]{1,2})$/i.exec(number) ?? [];
+  if (whole === undefined) return number;
+  const [digits, point] = [whole + decimals, 1 + Number(exponent)];
+  const plain =
+    point <= 0
+      ? `0.${'0'.repeat(-point)}${digits}`
+      : `${digits.slice(0, point).padEnd(point, '0')}.${digits.slice(point)}`.replace(/\.0*$/, '');
+  // People choose round amounts, so more digits than two suggest that the spreadsheet has cut off the rest.
+  const hasAllDigits = point > 0 && digits.length >= point;
+  if (hasAllDigits || digits.replace(/0+$/, '').length <= 2) return plain;
+  throw new InvalidArgumentError(
+    `Expected all digits, since a spreadsheet may have rounded ${number}. Format the column as a number, or write ${plain}.`,
+  );
+}
