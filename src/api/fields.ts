@@ -14,6 +14,7 @@ import { addressIn } from '../common/input/bitcoin-address.ts';
 import { pastedId, pastedWord } from '../common/input/clean.ts';
 import { codeIn, firstWayOf, kindOf, requestIn, wrongKind, type CodeKind } from '../common/input/payment-code.ts';
 import { isPeerAddress } from '../common/input/peer-address.ts';
+import { shortChannelIdIn } from '../common/input/short-channel-id.ts';
 
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 
@@ -136,7 +137,7 @@ export const outpoint = z
 const SCID = /^(0|[1-9][0-9]{0,7})x(0|[1-9][0-9]{0,7})x(0|[1-9][0-9]{0,4})$/;
 export const shortChannelId = z
   .string()
-  .overwrite(pastedId)
+  .overwrite((text) => (SCID.test(text) ? text : (shortChannelIdIn(pastedWord(text)) ?? text)))
   .regex(SCID, { error: 'expected a short channel id, <block>x<transaction>x<output>, such as 103x1x0' })
   .meta({ examples: ['103x1x0'] });
 
@@ -189,7 +190,8 @@ export type ChannelRef =
  * any other word, which may still name the channel's peer.
  */
 export function parseChannelRef(ref: string): ChannelRef | undefined {
-  if (SCID.test(ref)) return { kind: 'shortChannelId', shortChannelId: ref };
+  const short = shortChannelIdIn(ref);
+  if (short !== undefined) return { kind: 'shortChannelId', shortChannelId: short };
   const [, txid, outputIndex] = /^([0-9a-f]{64}):(0|[1-9][0-9]{0,4})$/i.exec(ref) ?? [];
   if (txid !== undefined) return { kind: 'outpoint', txid: txid.toLowerCase(), outputIndex: Number(outputIndex) };
   return /^[0-9a-f]{4,64}$/i.test(ref) ? { kind: 'channelId', prefix: ref.toLowerCase() } : undefined;

@@ -52,6 +52,12 @@ export const hostName = z
   .string()
   .refine((text) => fromHostPort(`${text}:1`)?.type === 'dns', { error: 'expected a host name such as node.example' });
 
+export const hostOrIp = z
+  .string()
+  .refine((text) => !text.startsWith('[') && (fromHostPort(`${text}:1`) ?? fromHostPort(`[${text}]:1`)) !== undefined, {
+    error: 'expected a host name such as node.example, or an IP address, without a port',
+  });
+
 /** Accepts a peer as `<node id>@<multiaddr>`. */
 export const peer = z.string().transform((text, context) => {
   const at = text.indexOf('@');

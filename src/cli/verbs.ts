@@ -10,6 +10,7 @@ import { readAmountMsat, type OnAmbiguity } from '../common/input/amounts.ts';
 import { parseSeconds } from '../common/input/durations.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
+import { readPpm } from '../common/input/field-values.ts';
 import { namesCurrency } from '../common/input/prices.ts';
 import { contract, type VerbName } from '../features/all/contract.ts';
 import type { Given, MethodCommand } from './command.ts';
@@ -122,7 +123,7 @@ export function createVerb(name: VerbName, entry: MethodCommand, run: (call: Ver
       Object.assign(given, given.amountMsat, { amountMsat: undefined });
       names.set('price', '<amount>');
     }
-    const arranged = entry.arrange?.(given, { options, example: spec.cli.example }) ?? given;
+    const arranged = entry.arrange?.(given, { options, example: spec.cli.example, warn }) ?? given;
     const result = z.safeDecode(spec.input, withLink(arranged, warn, entry.link));
     if (!result.success) {
       const problems = result.error.issues.map(
@@ -156,6 +157,7 @@ export const satFromText = (text: string): unknown => fromText(fieldOf(sat), '',
 /** Reads a word of the command line as the JSON value that the field takes. Throws if an amount is malformed. */
 function fromText(field: Field, flags: string, text: string, onAmbiguity?: OnAmbiguity): unknown {
   if (/<(time|seconds)>/.test(flags)) return parseSeconds(text) ?? text;
+  if (flags.includes('<millionths>')) return readPpm(text) ?? jsonFromText(field, text);
   if (field.timeEdge !== undefined) {
     const unixMs = parseTimeMs(text, field.timeEdge, Date.now());
     if (unixMs === undefined) throw new InvalidArgumentError(`Expected a time: ${TIME_FORMS}.`);

@@ -15,11 +15,8 @@ import type { TorInfo } from '../api/contract/node.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { ConfigError, type Config } from './config/config.ts';
+import { LIGHTNING_PORT, MESH_PORT } from './config/written-forms.ts';
 import { TOWER_ONION_KEY_FILE } from './data-files.ts';
-
-/** An onion service has the usual ports wherever the node listens, so that its address never changes. */
-const LIGHTNING_PORT = 9735;
-const MESH_PORT = 9736;
 
 /** Returns the dialer for all outgoing connections of a daemon. */
 export function dialerOf({ tor, detoursFile }: Config): Dialer {
@@ -53,6 +50,7 @@ export interface NodeOnion {
 export function nodeOnion(config: Config, tor: TorWatch, secret: Uint8Array): NodeOnion {
   const key = onionKeyOf(secret);
   const hasService = config.tor.control !== undefined;
+  // An onion service has the usual ports wherever the node listens, so that its address never changes.
   const forLightning = hasService && config.lightning.listen.length > 0 ? [`${key.host}:${LIGHTNING_PORT}`] : [];
   const hasTcp = config.listen.some((address) => tcpAddressOf(address) !== undefined);
   const forMesh = hasService && hasTcp ? [`/onion3/${key.host.replace(/\.onion$/, '')}:${MESH_PORT}`] : [];

@@ -6,6 +6,7 @@ import { readInvoiceTerms } from '../../../protocols/invoice/terms.ts';
 import { readStoredInvoice } from '../../../protocols/offer/invoice.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { codeIn, kindOf } from '../../common/input/payment-code.ts';
+import { shortChannelIdIn } from '../../common/input/short-channel-id.ts';
 
 /** One text may be read in several ways: `cafe` is a name and the beginning of an id. */
 export interface Query {
@@ -32,7 +33,7 @@ export const comparable = (name: string): string => name.normalize('NFKC').toLow
 /** Reads Runnel's form, the one with colons, and lnd's single number. */
 function scidIn(word: string): string | undefined {
   if (/^[0-9]{13,19}$/.test(word)) return formatScid(BigInt(word));
-  return /^([0-9]{1,8})[x:]([0-9]{1,8})[x:]([0-9]{1,5})$/.exec(word)?.slice(1).map(Number).join('x');
+  return shortChannelIdIn(word);
 }
 
 function hashOfInvoice(text: string): string | undefined {

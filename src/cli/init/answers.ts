@@ -5,9 +5,15 @@ import { userPath } from '../../adapters/files/paths.ts';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 import { pastedWord, trimmed, withoutInvisible } from '../../common/input/clean.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { configSchema, type networks } from '../../daemon/config/schema.ts';
+import { configSchema } from '../../daemon/config/schema.ts';
+import {
+  networkNamed,
+  splitLogin,
+  withPort,
+  type Network,
+  type UrlWithLogin,
+} from '../../daemon/config/written-forms.ts';
 
-export type Network = (typeof networks)[number];
 export type Backend = 'p2p' | 'bitcoind';
 
 const wrong = (message: string): InputError => new InputError('invalid_answer', message);
@@ -15,32 +21,27 @@ const wrong = (message: string): InputError => new InputError('invalid_answer', 
 /** Leaves out case, quotes and the marks of a list, as in `2)` or `Signet.` */
 const plain = (text: string): string => trimmed(pastedWord(text.normalize('NFKC')), '.()[]').toLowerCase();
 
-/** The names of each choice. The number is its place in the question. */
-const NETWORK_NAMES: Readonly<Record<Network, RegExp>> = {
-  signet: /^(1|sig ?net)$/,
-  main: /^(2|main[ -]?(net)?|bitcoin)$/,
-  regtest: /^(3|reg[ -]?test)$/,
-  testnet4: /^test ?net ?4$/,
-  test: /^test( ?net ?3)?$/,
-};
+/** The question numbers the first three. */
+const NETWORK_CHOICES: readonly Network[] = ['signet', 'main', 'regtest', 'testnet4', 'test'];
+/** The number is the choice's place in the question. */
 const BACKEND_NAMES: Readonly<Record<Backend, RegExp>> = {
   p2p: /^(1|p2p|light( node)?|neutrino)$/,
   bitcoind: /^(2|bitcoind|(bitcoin )?(core|knots)|full( node)?)$/,
 };
 
-function choose<Choice extends string>(names: Readonly<Record<Choice, RegExp>>, text: string): Choice {
-  const choices = Object.keys(names) as Choice[];
-  const found = choices.find((choice) => names[choice].test(plain(text)));
+export function readNetwork(text: string): Network {
+  const word = plain(text);
+  const network = /^[1-3]$/.test(word) ? NETWORK_CHOICES[Number(word) - 1] : networkNamed(word);
+  if (network === undefined) throw wrong(`expected one of ${NETWORK_CHOICES.join(', ')}`);
+  return network;
+}
+
+export function readBackend(text: string): Backend {
+  const choices = Object.keys(BACKEND_NAMES) as Backend[];
+  const found = choices.find((choice) => BACKEND_NAMES[choice].test(plain(text)));
   if (found === undefined) throw wrong(`expected one of ${choices.join(', ')}`);
   return found;
 }
-
-export function readNetwork(text: string): Network {
-  if (plain(text) === 'testnet') throw wrong('there are two testnets: expected testnet4, or test for testnet3');
-  return choose(NETWORK_NAMES, text);
-}
-
-export const readBackend = (text: string): Backend => choose(BACKEND_NAMES, text);
 
 function checked<Value>(schema: z.ZodType<Value>, value: unknown): Value {
   const result = schema.safeParse(value);
@@ -68,22 +69,21 @@ export function readPeers(text: string, network: Network): string[] {
   const { port } = BITCOIN_NETWORKS[network];
   const expected = wrong(`expected host:port, such as 127.0.0.1:${port}`);
   const peers = words.map((word) => {
-    const forms = /^[0-9]+$/.test(word) ? [] : [word, `${word}:${port}`, `[${word}]:${port}`];
-    const peer = forms.find((form) => (fromHostPort(form)?.port ?? 0) > 0);
-    if (peer === undefined) throw expected;
+    const peer = withPort(word, port);
+    if ((fromHostPort(peer)?.port ?? 0) === 0) throw expected;
     return peer;
   });
   if (peers.length === 0) throw expected;
   return checked(configSchema.shape.chain.shape.peers, peers);
 }
 
-export function readRpcUrl(text: string): string {
-  const word = pastedWord(text.normalize('NFKC'));
-  if (word.includes('@')) throw wrong('expected an address without a login in it');
+export function readRpcUrl(text: string): UrlWithLogin {
+  const { url: written, ...login } = splitLogin(pastedWord(text));
+  const word = written.normalize('NFKC');
   const url = word.includes('://') ? word : `http://${word}`;
   checked(configSchema.shape.chain.shape.rpcUrl, url);
   if (!/:[0-9]+(\/|$)/.test(url)) throw wrong('expected an address with its port, such as 127.0.0.1:8332');
-  return url;
+  return { url, ...login };
 }
 
 /** Returns an absolute path, since the daemon may be started in any folder. */

@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 import { usualRpcPort, type Config } from '../../daemon/config/config.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
+import type { Network } from '../../daemon/config/written-forms.ts';
 import { UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
-import { readAlias, readBackend, readNetwork, readPath, readPeers, readRpcUrl, type Network } from './answers.ts';
+import { readAlias, readBackend, readNetwork, readPath, readPeers, readRpcUrl } from './answers.ts';
 import { answerTo, SCRIPT_EXAMPLE, type Person, type Question } from './interview.ts';
 
 /** The content of `runneld.toml`, with the names of the file. */
@@ -119,12 +120,16 @@ export async function askSettings(
 
   const chain: Record<string, string | readonly string[]> = { backend };
   if (backend === 'bitcoind') {
-    chain.rpc_url = await answer('--chain-rpc-url', {
+    const rpc = await answer('--chain-rpc-url', {
       prompt: "Address of bitcoind's RPC",
       usual: `127.0.0.1:${usualRpcPort[network]}`,
       read: readRpcUrl,
     });
-    if (given['--chain-rpc-user'] === undefined) {
+    chain.rpc_url = rpc.url;
+    const user = given['--chain-rpc-user'] ?? rpc.user;
+    if (user !== (rpc.user ?? user))
+      throw new UsageError('expected the user in either --chain-rpc-url or --chain-rpc-user, got both', SCRIPT_EXAMPLE);
+    if (user === undefined) {
       const usual = join(bitcoindFolder(environment), BITCOIND_FOLDERS[network], '.cookie');
       chain.rpc_cookie_file = await answer('--chain-rpc-cookie-file', {
         prompt: "bitcoind's cookie file",
@@ -133,12 +138,17 @@ export async function askSettings(
       });
     } else {
       if (given['--chain-rpc-cookie-file'] !== undefined)
-        throw new UsageError('expected either --chain-rpc-cookie-file or --chain-rpc-user, got both', SCRIPT_EXAMPLE);
+        throw new UsageError(
+          `expected either --chain-rpc-cookie-file or ${rpc.user === undefined ? '--chain-rpc-user' : 'a login in --chain-rpc-url'}, got both`,
+          SCRIPT_EXAMPLE,
+        );
       const password =
-        environment.RUNNEL_CHAIN_RPC_PASSWORD || (await person?.askSecret("Password for bitcoind's RPC: "));
+        rpc.password ||
+        environment.RUNNEL_CHAIN_RPC_PASSWORD ||
+        (await person?.askSecret("Password for bitcoind's RPC: "));
       if (!password)
         throw new UsageError('--chain-rpc-user needs its password in RUNNEL_CHAIN_RPC_PASSWORD', SCRIPT_EXAMPLE);
-      Object.assign(chain, { rpc_user: given['--chain-rpc-user'], rpc_password: password });
+      Object.assign(chain, { rpc_user: user, rpc_password: password });
     }
   } else if (given['--chain-peers'] !== undefined || BITCOIN_NETWORKS[network].seeds.length === 0) {
     chain.peers = await answer('--chain-peers', {

@@ -24,12 +24,29 @@ export const readSwitch = (text: string): boolean | undefined => SWITCH_WORDS.ge
 
 const readWhole = (text: string): number | undefined => (/^[0-9]{1,15}$/.test(text) ? Number(text) : undefined);
 
+/** Reads a whole number whose digits may be grouped as Runnel prints them, with or without its unit. */
+const readParts = (text: string, unit: string): number | undefined =>
+  readWhole(
+    text
+      .trim()
+      .replace(new RegExp(`\\s?${unit}$`, 'i'), '')
+      .replaceAll(/(?<=[0-9])[\s_](?=[0-9]{3}\b)/g, ''),
+  );
+
+/** Reads `500`, `500 ppm` or `0.05%` as millionths. */
+export function readPpm(text: string): number | undefined {
+  const [, whole, decimals = ''] = /^([0-9]{1,3})(?:\.([0-9]{1,4}))?\s?%$/.exec(text.trim()) ?? [];
+  return whole === undefined ? readParts(text, 'ppm') : Number(whole + decimals.padEnd(4, '0'));
+}
+
 type NumberReader = readonly [read: (text: string) => number | undefined, expected: string];
 const SHARE: NumberReader = [readShare, 'a share such as 0.01 or 1%'];
 const NUMBER_READERS: ReadonlyMap<string, NumberReader> = new Map([
   ['ms', [parseMilliseconds, 'milliseconds, or a duration such as 150ms or 2s']],
   ['seconds', [parseWholeSeconds, 'whole seconds, or a duration such as 90s, 15m or 2h']],
   ['percent', [(text) => readWhole(text.replace(/\s?%$/, '')), 'a whole percentage such as 90 or 90%']],
+  ['ppm', [readPpm, 'whole millionths without a comma or a point, such as 500 or 500 ppm, or a share such as 0.05%']],
+  ['ppb', [(text) => readParts(text, 'ppb'), 'whole billionths without a comma or a point, such as 15 or 15 ppb']],
   ['kbps', [readKbps, 'a bandwidth such as 256 or 2Mbit/s']],
   ['share', SHARE],
   ['stall', SHARE],

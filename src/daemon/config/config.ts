@@ -8,6 +8,7 @@ import type { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { userPath } from '../../adapters/files/paths.ts';
 import { readTextFile } from '../../adapters/files/read-file.ts';
+import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 import { abridged, firstProblems } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { readSetting } from '../../common/input/field-values.ts';
@@ -18,6 +19,7 @@ import { publicContradictions } from './public-settings.ts';
 import { configSchema } from './schema.ts';
 import { parseToml, tomlFault } from './toml.ts';
 import { torContradictions, withTorDefaults } from './tor-rules.ts';
+import { inUsualForm, networkNamed, splitLogin } from './written-forms.ts';
 
 /** The complete and valid configuration. Amounts are bigint, and paths absolute. */
 export type Config = z.output<typeof configSchema> &
@@ -87,6 +89,9 @@ export function loadConfig(sources: {
     }
   }
 
+  const warnings = unknownVariables(environment);
+  takeRpcLogin(entries, problems, warnings);
+
   const result = configSchema.safeParse(assemble(entries));
   // A value of the wrong type also breaks the limits that follow. Only the first problem of each value is told.
   const told = new Set<string>();
@@ -101,7 +106,6 @@ export function loadConfig(sources: {
   problems.push(...contradictions(config), ...torContradictions(config, isSet));
   problems.push(...publicContradictions(config.public, config.tower.only));
   problems.push(...coldContradictions(config.cold, config.network));
-  const warnings = unknownVariables(environment);
   if (sources.passphrase !== undefined && options.passphraseFile !== undefined)
     problems.push('passphrase and passphraseFile: expected one of these options, got both');
   const passphrase =
@@ -114,6 +118,31 @@ export function loadConfig(sources: {
     config: { ...config, ...passphrase, chain: { ...config.chain, rpcUrl, backend: backendOf(config) }, dataDir },
     warnings,
   };
+}
+
+/** Moves a login out of `chain.rpc_url` before anything can show or log that URL. */
+function takeRpcLogin(entries: Map<string, Entry>, problems: string[], warnings: string[]): void {
+  const { value, source = '' } = entries.get('chain.rpc_url') ?? {};
+  if (typeof value !== 'string') return;
+  const { url, user, password } = splitLogin(value);
+  entries.set('chain.rpc_url', { value: url, source });
+  const rivals = user === undefined ? [] : ['chain.rpc_cookie_file'].filter((name) => entries.has(name));
+  for (const [name, part] of [
+    ['chain.rpc_user', user],
+    ['chain.rpc_password', password],
+  ] as const) {
+    if (part === undefined) continue;
+    if ((entries.get(name)?.value ?? part) !== part) rivals.push(name);
+    entries.set(name, { value: part, source });
+  }
+  if (rivals.length > 0)
+    problems.push(
+      `chain.rpc_url (from ${source}): it holds a login, and ${rivals.join(' and ')} gives another: remove one`,
+    );
+  if (password !== undefined && source.startsWith('--'))
+    warnings.push(
+      `every user of this machine can read the password in ${source}: move it to ${CONFIG_FILE} or a variable`,
+    );
 }
 
 /** Whoever has configured a bitcoind keeps it. */
@@ -216,12 +245,20 @@ function fromListWord(name: string, value: unknown): unknown {
 }
 
 /** A value that cannot be read stays as it is. The schema then refuses it, and `problem` says why. */
-function readEntry({ name, type, schema }: ConfigKey, given: unknown): { value: unknown; problem?: string } {
+function readEntry(
+  { name, type, schema }: ConfigKey,
+  given: unknown,
+  entries: ReadonlyMap<string, Entry>,
+): { value: unknown; problem?: string } {
+  const valueOf = (other: string): unknown => entries.get(other)?.value;
+  const bitcoinPort = (): number => BITCOIN_NETWORKS[networkNamed(String(valueOf('network'))) ?? 'regtest'].port;
   try {
-    return { value: type === 'list' ? fromListWord(name, given) : readSetting(name, schema, given) };
+    const value = type === 'list' ? fromListWord(name, given) : readSetting(name, schema, given);
+    return { value: inUsualForm(name, value, { valueOf, bitcoinPort }) };
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
-    return { value: given, problem: error.message };
+    // The schema would take a multiaddr without a port.
+    return { value: name === 'announce' ? null : given, problem: error.message };
   }
 }
 
@@ -229,7 +266,7 @@ function assemble(entries: ReadonlyMap<string, Entry>): Record<string, unknown> 
   const config: Record<string, unknown> = {};
   for (const key of configKeys) {
     const [first = '', second] = key.path;
-    const { value } = readEntry(key, entries.get(key.name)?.value);
+    const { value } = readEntry(key, entries.get(key.name)?.value, entries);
     if (second === undefined) config[first] = value;
     else config[first] = { ...(config[first] as object | undefined), [second]: value };
   }
@@ -243,7 +280,7 @@ function describeIssue(issue: z.core.$ZodIssue, entries: ReadonlyMap<string, Ent
   const index = issue.path[key.path.length];
   const value = Array.isArray(entry.value) && typeof index === 'number' ? entry.value[index] : entry.value;
   const got = key.flag === undefined ? 'something else' : abridged(show(value), MAX_SHOWN_CHARACTERS);
-  const problem = readEntry(key, value).problem ?? issue.message;
+  const problem = readEntry(key, value, entries).problem ?? issue.message;
   return `${key.name} (from ${entry.source}): ${problem}, got ${got}`;
 }
 
@@ -329,6 +366,6 @@ function show(value: unknown): string {
   if (value === undefined || value === null) return 'nothing';
   if (Array.isArray(value)) return `[${value.map(show).join(', ')}]`;
   if (typeof value === 'object' && !(value instanceof Date)) return 'a table';
-  if (typeof value === 'string') return JSON.stringify(value.replace(/\/\/[^/]*@/, '//…@'));
+  if (typeof value === 'string') return JSON.stringify(value.replace(/\/\/.*@/s, '//…@'));
   return String(value);
 }

@@ -21,6 +21,7 @@ import {
   multiaddr,
   hostPort,
   hostName,
+  hostOrIp,
   peer,
   ORIGIN_EXAMPLE,
   origin,
@@ -37,12 +38,11 @@ import { publicSettings } from './public-settings.ts';
 import { rateSettings } from './rate-settings.ts';
 import { riskSettings } from './risk-settings.ts';
 import { torSettings } from './tor-settings.ts';
+import { networks } from './written-forms.ts';
 
 const trustAnchor = z
   .string()
   .regex(ANCHOR, { error: 'expected key tag, algorithm, digest type (2 or 4) and digest, with spaces between them' });
-
-export const networks = ['regtest', 'signet', 'testnet4', 'test', 'main'] as const;
 
 /** The keys outside any table of the file come first, then the tables. Descriptions become the help of `runneld`. */
 export const configSchema = z.strictObject({
@@ -53,8 +53,8 @@ export const configSchema = z.strictObject({
     .optional()
     .describe('Name that the node announces, at most 32 bytes (default: the first characters of its id)'),
   color: z
-    .string()
-    .toLowerCase()
+    .string({ error: 'expected a colour in quotes, such as "#3399ff"' })
+    .overwrite((text) => text.toLowerCase().replace(/^(?=[0-9a-f]{6}$)/, '#'))
     .regex(/^#[0-9a-f]{6}$/, { error: 'expected a colour such as #3399ff' })
     .default('#3399ff')
     .describe('Colour that the node announces'),
@@ -87,8 +87,8 @@ export const configSchema = z.strictObject({
         .refine((all) => all.every((text) => fromHostPort(text)?.port !== 0), { error: 'expected ports other than 0' })
         .default([])
         .describe(
-          'Lightning addresses to announce to other nodes, as host:port (default: the addresses listened on, if ' +
-            'others can reach them)',
+          'Lightning addresses to announce to other nodes, as host:port, or as a host with the port listened on ' +
+            '(default: the addresses listened on, if others can reach them)',
         ),
       unlisted: toggle.describe('Announce no Lightning address; the mesh addresses are still announced'),
       noDiscovery: toggle.describe(
@@ -154,7 +154,9 @@ export const configSchema = z.strictObject({
       rpcUrl: z
         .url({ protocol: /^http$/, error: 'expected an http URL such as http://127.0.0.1:18443' })
         .optional()
-        .describe("URL of bitcoind's RPC (default: 127.0.0.1 with the usual port of the network)"),
+        .describe(
+          "URL of bitcoind's RPC, which may hold the login (default: 127.0.0.1 with the usual port of the network)",
+        ),
       rpcCookieFile: file.optional().describe("Cookie file for bitcoind's RPC authentication"),
       rpcUser: z
         .string()
@@ -325,10 +327,10 @@ export const configSchema = z.strictObject({
           'DNS resolver for Lightning addresses and LNURLs, as IP address or IP address:port. The word system ' +
             "selects the system resolver, which Tor's strict mode never uses (default: none, which disables lookups)",
         ),
-      privateHosts: list(hostName.toLowerCase(), 64, 'pay.example')
+      privateHosts: list(hostOrIp.toLowerCase(), 64, 'pay.example')
         .default([])
         .describe(
-          'Host names of LNURL-pay servers that may have private IP addresses; all other private hosts are blocked',
+          'Host names or IP addresses of LNURL-pay servers that may be in a private network; all other private hosts are blocked',
         ),
       trustAnchors: list(trustAnchor, 8, '20326 8 2 E06D44B8…')
         .default([])

@@ -24,7 +24,7 @@ const BARE_VALUE = /^(\s*([\w.-]+)\s*=\s*)(\w[\w.,%'’ \u00a0\u202f]*?)(\s*(?:#
 const MAX_QUOTED = 128;
 
 /**
- * Puts quotes around values such as `500 000`, `2s` and `yes`, which commands take and TOML does not. Only a line that
+ * Puts quotes around values such as `500 000`, `2s`, `ff8800` and `yes`, which commands take and TOML does not. Only a line that
  * the parser refuses is changed, so a valid file keeps its meaning.
  */
 function parseWithQuotes(written: string): readonly [text: string, table: Table] {
@@ -37,7 +37,8 @@ function parseWithQuotes(written: string): readonly [text: string, table: Table]
       if (!(error instanceof TomlError) || left === 0) throw error;
       const line = lines[error.line - 1] ?? '';
       const [, before, key = '', value = '', after] = (line.length <= 300 && BARE_VALUE.exec(line)) || [];
-      if (!(hasUnit(key) && /^[0-9]/.test(value)) && readSwitch(value) === undefined) throw error;
+      const isColor = key === 'color' && /^[0-9a-f]{6}$/i.test(value);
+      if (!(hasUnit(key) && /^[0-9]/.test(value)) && !isColor && readSwitch(value) === undefined) throw error;
       lines[error.line - 1] = `${before}"${value}"${after}`;
     }
   }

@@ -230,8 +230,12 @@ it('reads answers as people type them', () => {
     'node.example:38333',
   ]);
   expect(() => readPeers('18444', 'regtest')).toThrow('expected host:port');
-  expect(readRpcUrl(' localhost:8332 ')).toBe('http://localhost:8332');
-  expect(() => readRpcUrl('http://me:secret@localhost:8332')).toThrow('without a login');
+  expect(readRpcUrl(' localhost:8332 ')).toEqual({ url: 'http://localhost:8332' });
+  expect(readRpcUrl('me:secret@localhost:8332')).toEqual({
+    url: 'http://localhost:8332',
+    user: 'me',
+    password: 'secret',
+  });
   expect(readPath("'/my files/.cookie' ")).toBe('/my files/.cookie');
   expect([readAlias('“my node”'), readAlias('  ')]).toEqual(['my node', undefined]);
   expect(['Abandon ', '7. abandon', 'aban', 'aba', 'abandoned'].map((text) => isWord(text, 'abandon'))).toEqual([

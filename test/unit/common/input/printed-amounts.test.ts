@@ -2,11 +2,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { MAX_MSAT, type Msat } from '../../../../protocols/units.ts';
-import { formatMsat } from '../../../../src/common/amounts.ts';
+import { parseChannelRef, paymentRequest, shortChannelId } from '../../../../src/api/fields.ts';
+import { formatMsat, grouped } from '../../../../src/common/amounts.ts';
 import * as currencies from '../../../../src/common/currencies.ts';
+import { MAX_FEERATE_PER_KW, minPerVbyte, parseFeerate, perVbyte } from '../../../../src/common/feerates.ts';
 import { ambiguityOf, readAmountMsat } from '../../../../src/common/input/amounts.ts';
-import { readSetting } from '../../../../src/common/input/field-values.ts';
+import { readPpm, readSetting } from '../../../../src/common/input/field-values.ts';
+import { publicUrl } from '../../../../src/common/input/own-address.ts';
 import { namesCurrency, readFiatPrice, readRate } from '../../../../src/common/input/prices.ts';
 import { formatWholeSat } from '../../../../src/common/short-amounts.ts';
 import { amount } from '../../../../src/devnet/topology/fields.ts';
@@ -127,5 +131,40 @@ describe('in each currency', () => {
       });
       fc.assert(property, { numRuns: 15, examples: [[scaled('1.425')], [scaled('12.5')]] });
     }
+  });
+});
+
+describe('other figures are read as they are printed:', () => {
+  it('a feerate', () => {
+    const property = fc.property(fc.integer({ min: 253, max: MAX_FEERATE_PER_KW }), (feeratePerKw) => {
+      expect(perVbyte(parseFeerate(perVbyte(feeratePerKw)) ?? 0)).toBe(perVbyte(feeratePerKw));
+      expect(parseFeerate(minPerVbyte(feeratePerKw))).toBeGreaterThanOrEqual(feeratePerKw);
+    });
+    fc.assert(property);
+  });
+
+  it('a proportional fee', () => {
+    const property = fc.property(fc.nat(1_000_000), (ppm) => {
+      const texts = [`${ppm} ppm`, `${grouped(String(ppm))} ppm`, `${ppm / 10_000} %`];
+      expect(texts.map(readPpm)).toEqual([ppm, ppm, ppm]);
+    });
+    fc.assert(property);
+  });
+
+  it('a short channel id, also with colons', () => {
+    const property = fc.property(fc.bigInt(0n, 2n ** 64n - 1n).map(formatScid), (id) => {
+      for (const text of [id, id.replaceAll('x', ':')])
+        expect([shortChannelId.parse(text), parseChannelRef(text)]).toEqual([
+          id,
+          { kind: 'shortChannelId', shortChannelId: id },
+        ]);
+    });
+    fc.assert(property);
+  });
+
+  it("the node's own Lightning address", () => {
+    const urls = ['example.com', 'https://host:8443', 'http://localhost', 'http://127.0.0.1:9780', 'http://[::1]:9780'];
+    for (const address of urls.map((url) => `alice@${new URL(publicUrl.parse(url)).host}`))
+      expect(paymentRequest.parse(address)).toBe(address);
   });
 });

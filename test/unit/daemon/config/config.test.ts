@@ -290,7 +290,7 @@ describe('the configuration', () => {
     ['with old line ends', '[chain]\rrpc_password = "hunter2"\r', /line 1, column/],
     ['without quotes', '[chain]\nrpc_password = 1999-99-99', /line 2, column 16: invalid date/],
     ['in the brackets', '[[chain]]\nrpc_password = "hunter2"', /expected a table, \[chain\], got \[a table\]/],
-    ['in a URL', '[chain]\nrpc_url = "https://alice:hunter2@127.0.0.1"', /got "https:\/\/…@127\.0\.0\.1"/],
+    ['in a URL', '[chain]\nrpc_url = "https://alice:hunter2@127.0.0.1"', /got "https:\/\/127\.0\.0\.1"/],
   ])('names the place of a slip, and never the password: %s', (_, text, expected) => {
     toml(text);
     const found = problems().join('\n');

@@ -63,7 +63,6 @@ export class Names {
 
 function isNamed({ channelId, shortChannelId, fundingOutpoint }: Channel, word: string): boolean {
   const ref = parseChannelRef(word);
-  return ref?.kind === 'channelId'
-    ? channelId.startsWith(ref.prefix)
-    : [shortChannelId, fundingOutpoint].includes(word);
+  if (ref?.kind === 'shortChannelId') return shortChannelId === ref.shortChannelId;
+  return ref?.kind === 'channelId' ? channelId.startsWith(ref.prefix) : fundingOutpoint === word;
 }
