@@ -69,6 +69,16 @@ function guessedColumns(row: Row): Columns {
   return { headings: [], node: isSwapped ? second : first, amount: isSwapped ? first : second, unit: undefined };
 }
 
+/** Below a heading of two columns, a typed row may be aligned with more or fewer separators than the heading. */
+function placed(columns: Columns, row: Row): Columns {
+  const [first, second] = filledOf(row);
+  const isPair = columns.headings.filter((heading) => heading !== '').length === 2;
+  if (!isPair) return row.separator === undefined ? guessedColumns(row) : columns;
+  if (first === undefined || second === undefined) return columns;
+  const [node, amount] = columns.node < columns.amount ? [first, second] : [second, first];
+  return { ...columns, headings: [], node, amount };
+}
+
 export interface Entry {
   readonly node: string;
   readonly amount: string;
@@ -78,12 +88,12 @@ export interface Entry {
 
 /** Throws `InvalidArgumentError` if a cell is missing, or if a further cell could change the channel. */
 export function entryOf(row: Row, given: Columns | undefined): Entry {
-  // Rows that were typed below a heading may leave out its empty columns.
-  const columns =
-    given !== undefined && (row.separator !== undefined || given.headings.length === 2) ? given : guessedColumns(row);
+  const columns = given === undefined ? guessedColumns(row) : placed(given, row);
   const [node = '', amount = ''] = [row.cells[columns.node], row.cells[columns.amount]];
   if (node === '' || amount === '')
-    throw new InvalidArgumentError('expected a node id and an amount, such as 02ab…=100000');
+    throw new InvalidArgumentError(
+      `expected a node id and an amount, such as 02ab…=100000, got no ${node === '' ? 'node' : 'amount'}`,
+    );
   const units = new Set([given?.unit]);
   for (const index of filledOf(row).filter((each) => each !== columns.node && each !== columns.amount)) {
     const [cell = '', heading = ''] = [row.cells[index], columns.headings[index]];

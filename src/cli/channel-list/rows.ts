@@ -24,8 +24,8 @@ export interface Row {
 export function rowOf(line: string, where: string, usual?: string): Row {
   const text = line.replace(COMMENT, '').replace(/^ +/, '').trimEnd();
   const row = { where, text: text.trim(), separator: undefined, quoted: [] };
-  // Excel takes the separator from a line such as `sep=;`.
-  if (row.text.startsWith('#') || /^sep=.?$/i.test(text)) return { ...row, cells: [] };
+  // Excel takes the separator from a line such as `sep=;`. A list that is copied from a chat has a code fence.
+  if (row.text.startsWith('#') || /^(?:sep=.?|```[a-z]*)$/i.test(text)) return { ...row, cells: [] };
   const [, name, amount] = COMMA_IN_AMOUNT.exec(row.text) ?? [];
   if (name !== undefined && amount !== undefined) return { ...row, cells: [name, amount] };
   const bare = text.replaceAll(QUOTED, (quoted) => '"'.repeat(quoted.length));

@@ -90,7 +90,7 @@ export interface LinkWays {
 
 /** Returns the ways in which a link can be paid, or undefined if the text is no link. */
 export function waysIn(text: string): LinkWays | undefined {
-  const link = /^ln/.test(text) || text.length > MAX_TEXT_LENGTH ? undefined : splitLink(text);
+  const link = text.startsWith('ln') || text.length > MAX_TEXT_LENGTH ? undefined : splitLink(text);
   if (link === undefined) return undefined;
   const found = codesIn(text, link);
   const codes = Object.keys(WAY_NAMES).flatMap((kind) => found.filter((code) => kindOf(code) === kind));

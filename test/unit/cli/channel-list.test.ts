@@ -33,6 +33,8 @@ it.each([
   ['bob,100000,my friend', 'bob', 100_000n],
   ['Alias,Capacity (sat),Pubkey,Note\nthe shop,100000,bob,since 2026; a=b', 'bob', 100_000n],
   ['amount,node\n100000,bob', 'bob', 100_000n],
+  ['node\tamount\nbob\t\t100000', 'bob', 100_000n],
+  ['```csv\nbob,100000\n```', 'bob', 100_000n],
   ['100000,bob', 'bob', 100_000n],
   ['Channels 2027\nExported,2027-01-01\n\n,node,amount\n,bob,100000', 'bob', 100_000n],
   ['amount (BTC);node\n0.001;bob', 'bob', 100_000n],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { networks } from '../../../../src/daemon/config/schema.ts';
+import { networks } from '../../../../src/daemon/config/written-forms.ts';
 import { birthdayOf } from '../../../../src/lightning/backup/birthday.ts';
 
 it('a restore skips old blocks on every network that cannot be begun anew', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { networks } from '../../../../src/daemon/config/schema.ts';
+import { networks } from '../../../../src/daemon/config/written-forms.ts';
 import { marginsOf } from '../../../../src/lightning/streams/margins.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';
 import { StreamPair } from '../../../harness/streams/stream-pair.ts';
