@@ -102,6 +102,15 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.sees('12.500 is read as 12.5 sat');
   });
 
+  it("pays a URI's offer for the amount that was shown, after the payee has rejected its invoice", SLOW, async () => {
+    const { invoice, paymentHash } = await carol.invoice({ amountMsat: 30_000_000n });
+    await carol.cancelinvoice({ paymentHash });
+    await submits(visitor, 'Send', { To: `bitcoin:?lightning=${invoice}&lno=${(await carol.offer({})).offer}` });
+    await visitor.sees('the node tries the other ways');
+    await visitor.find('button', 'Pay at most 30 300 sat').dblclick();
+    await visitor.sees('30 000 sat paid');
+  });
+
   it('pays a Lightning address what was shown, although it asks for more or replays an invoice', SLOW, async () => {
     const fields = { To: 'carol@example.com', 'Amount in sat': '1000' };
     const [honest, greedy] = [await invoiceOf(1_000_000n), await invoiceOf(90_000_000n)];
