@@ -168,6 +168,13 @@ describe('a request with several ways', () => {
     expect(spentMsat).toBe(7_000n);
   });
 
+  it('is reported as in flight, and not as failed, if the time ends during its first way', async () => {
+    const { invoice = '', paymentHash } = await api(shop).holdinvoice({ amountMsat: 7_000n });
+    const payment = await api(ann).pay({ invoice: linkOf(invoice, await offerOf()), timeoutSeconds: 4 });
+    expect(payment).toMatchObject({ paymentHash, status: 'inFlight' });
+    expect(await spentBy(() => api(shop).settleinvoice({ paymentHash }))).toBe(7_000n);
+  });
+
   it('leaves time for the next way if an offer gets no response, and pays once for a key', async () => {
     const silent = writeOffer({
       ...readOffer(await offerOf()),
