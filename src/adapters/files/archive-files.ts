@@ -1,66 +1,91 @@
 /**
- * Writes the archive of a data folder: one file of gzip for each month. Each addition is a member of its own
- * (RFC 1952, section 2.2), and `zcat` reads them as one text.
+ * Writes the archive of a data folder: one gzip file for each month. Each addition is a member of its own
+ * (RFC 1952, section 2.2), and `zcat` reads the members as one text. An addition never removes what a file already has.
  */
 import {
   closeSync,
-  constants,
+  existsSync,
   fstatSync,
   fsyncSync,
   ftruncateSync,
   mkdirSync,
   openSync,
-  readSync,
-  statfsSync,
-  writeSync,
+  readdirSync,
+  writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { ArchiveFiles } from '../../features/history/archive.ts';
+import { ARCHIVE_SUFFIX, checkArchiveFile, recoverArchiveFile, requireSpace } from './archive-recovery.ts';
 import { syncFolder } from './files.ts';
+import { EMPTY_MEMBER } from './gzip-file.ts';
 
-/** This empty member begins a file, and follows each member that is on the disk. What comes after the last one is torn. */
-const MARK = Buffer.from('1f8b08000000000000ff03000000000000000000', 'hex');
-/** No addition is as long as this. */
-const MOST_TORN_BYTES = 16 * 1_024 * 1_024;
-/** The archive leaves so much of the disk to the database, without which the node would end. */
-const SPARE_BYTES = 100_000_000;
+const MONTH = /^\d{4}-\d\d$/;
 
-export const archiveFilesIn = (dataDir: string): ArchiveFiles => ({
-  append(month, text) {
-    const folder = join(dataDir, 'archive');
-    if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) syncFolder(dataDir);
-    const { bavail, bsize } = statfsSync(folder);
-    if (bavail * bsize < SPARE_BYTES) throw new Error(`the disk of ${folder} has less than 100 MB free`);
-    const file = openSync(join(folder, `${month}.jsonl.gz`), constants.O_RDWR | constants.O_CREAT, 0o600);
+export const archiveFilesIn = (dataDir: string): ArchiveFolder => new ArchiveFolder(join(dataDir, 'archive'));
+
+export class ArchiveFolder implements ArchiveFiles {
+  readonly path: string;
+  /** The months that have had additions since their last check. */
+  readonly #unchecked = new Set<string>();
+  #repairing: Promise<unknown> | undefined;
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  /** Returns the names of the files with lines, including files that the operator has added or renamed. */
+  names(): string[] {
+    const names = existsSync(this.path) ? readdirSync(this.path) : [];
+    return names.filter((name) => name.endsWith(ARCHIVE_SUFFIX)).sort();
+  }
+
+  months(): string[] {
+    return this.names()
+      .map((name) => name.slice(0, -ARCHIVE_SUFFIX.length))
+      .filter((month) => MONTH.test(month));
+  }
+
+  fileOf(month: string): string {
+    if (!MONTH.test(month)) throw new RangeError(`expected a month such as 2026-03, got ${JSON.stringify(month)}`);
+    return join(this.path, `${month}${ARCHIVE_SUFFIX}`);
+  }
+
+  append(month: string, text: string | Uint8Array): void {
+    if (mkdirSync(this.path, { recursive: true, mode: 0o700 }) !== undefined) syncFolder(dirname(this.path));
+    requireSpace(this.path, 0);
+    const path = this.fileOf(month);
+    const file = openSync(path, 'a', 0o600);
     try {
-      const end = soundLength(file);
-      const member = Buffer.concat([...(end === 0 ? [MARK] : []), gzipSync(text)]);
-      ftruncateSync(file, end);
-      writeDurably(file, member, end);
-      if (end === 0) syncFolder(folder);
-      writeDurably(file, MARK, end + member.length);
+      const { size } = fstatSync(file);
+      this.#unchecked.add(month);
+      try {
+        writeFileSync(file, Buffer.concat([gzipSync(text), EMPTY_MEMBER]));
+        fsyncSync(file);
+      } catch (error) {
+        // The caller still has these lines, and half a member would hide the next addition from `zcat`.
+        ftruncateSync(file, size);
+        throw error;
+      }
+      if (size === 0) syncFolder(this.path);
     } finally {
       closeSync(file);
     }
-  },
-});
-
-/** Returns the length of a file without a torn end. A file without a mark was packed by another program, and stays whole. */
-function soundLength(file: number): number {
-  const { size } = fstatSync(file);
-  if (size < MARK.length) return 0;
-  for (const length of [MARK.length, Math.min(size, MOST_TORN_BYTES)]) {
-    const tail = Buffer.alloc(length);
-    readSync(file, tail, 0, length, size - length);
-    const at = tail.lastIndexOf(MARK);
-    if (at !== -1) return size - length + at + MARK.length;
   }
-  return size;
-}
 
-function writeDurably(file: number, bytes: Uint8Array, position: number): void {
-  // On a full disk `writeSync` writes a part, and only the next call reports the error.
-  for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done, bytes.length - done, position + done);
-  fsyncSync(file);
+  repair(signal: AbortSignal, onRepair: (month: string, message: string) => void): Promise<void> {
+    const isFirst = this.#repairing === undefined;
+    const repair = async (): Promise<void> => {
+      // An earlier process may have stopped between its last addition and the check.
+      if (isFirst) for (const month of this.months().slice(-1)) this.#unchecked.add(month);
+      for (const month of [...this.#unchecked]) {
+        const path = this.fileOf(month);
+        if (existsSync(path) && (await checkArchiveFile(path, { signal })).damagedBytes > 0)
+          onRepair(month, await recoverArchiveFile(path, { signal }));
+        this.#unchecked.delete(month);
+      }
+    };
+    // Two recoveries of one file would write to the same temporary files, so each call waits for the previous one.
+    return (this.#repairing = Promise.resolve(this.#repairing).then(repair, repair));
+  }
 }

@@ -5,6 +5,11 @@ import { outputJson } from '../../api/output-json.ts';
 export interface ArchiveFiles {
   /** Adds text to the file of a month, such as `2026-03`. Once this returns, the text is on the disk. */
   append(month: string, text: string): void;
+  /**
+   * Checks the files that have had additions, and rebuilds the damaged ones. Otherwise `zcat` would stop at the damage,
+   * and never show the additions.
+   */
+  repair?(signal: AbortSignal, onRepair: (month: string, message: string) => void): Promise<void>;
 }
 
 export interface Line {

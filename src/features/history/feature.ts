@@ -35,6 +35,9 @@ export const history = feature({
         const cutMs = cutAt(Math.min(clock.now(), (await chain.blockTime(node.height)) * 1_000));
         if (cutMs <= doneMs) return;
         const records = await archiveBefore(node, archiveFiles, cutMs);
+        await archiveFiles.repair?.(node.tasks.signal, (month, message) =>
+          alarms.raise('archive_repaired', month, { message, isMild: true }),
+        );
         doneMs = cutMs;
         alarms.clear('archive_failed', 'history');
         if (records > 0) logger.info({ records }, `history before ${new Date(cutMs).toISOString()} is archived`);
