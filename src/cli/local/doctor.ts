@@ -1,13 +1,21 @@
-/** `runnel doctor` shows the checks of a daemon, or what keeps it from answering. */
+/** `runnel doctor` shows the checks of a daemon, or what keeps it from answering, or the checks of its data. */
 import { Option } from 'commander';
 import type { Check } from '../../api/contract/doctor.ts';
 import { ConnectionError } from '../../api/errors.ts';
 import { harmless, json } from '../../common/text.ts';
 import { checksOf, failed } from '../../daemon/doctor/finding.ts';
-import { exitStatus, forDataDir, noApiError, NotDoneError } from '../exit.ts';
+import { exitStatus, forDataDir, noApiError, NotDoneError, UsageError } from '../exit.ts';
+import type { DataCheck } from './doctor-data.ts';
 import type { LocalVerb } from './local-verbs.ts';
 
 type Call = Parameters<LocalVerb['run']>[0];
+type AnyCheck = Check | DataCheck;
+
+interface Examination {
+  readonly checks: readonly AnyCheck[];
+  /** True if the checks needed the node, and the node did not answer. */
+  readonly isUnanswered?: boolean;
+}
 
 /** A monitor must get an answer also if the daemon hangs. */
 const PATIENCE_MS = 20_000;
@@ -17,39 +25,56 @@ export const doctorVerb: LocalVerb = {
   summary: 'Check the node, and say what to do about each problem',
   description:
     'It checks chain, clock, reachability, fee reserve, backup, towers, disk and liquidity. If the node does not run, ' +
-    'it looks for what keeps it from starting. It changes nothing, and asks no public service.\n\n' +
-    'The exit status is 0 if no check has failed, 1 if one has, and 3 if no node answers.',
+    'it looks for what keeps it from starting. It asks no public service, and changes nothing unless you pass ' +
+    '--recover-archive.\n\n' +
+    'The exit status is 0 if no check has failed, 1 if one has, and 3 if no node answers. --data and ' +
+    '--recover-archive read the data folder, and need no answer from the node.',
   example: 'runnel doctor',
   args: [],
-  options: [new Option('--strict', 'Exit with status 1 after a warning too')],
+  options: [
+    new Option('--strict', 'Exit with status 1 after a warning too'),
+    new Option('--data', 'Check the whole database and the archive instead; the node may be running'),
+    new Option('--recover-archive', 'Rebuild damaged archive files and keep the originals; stop the node first'),
+  ],
   async run(call) {
-    const { checks, isAnswered } = await examine(call);
+    const readsData = call.options.data === true || call.options.recoverArchive === true;
+    const { checks, isUnanswered } = await (readsData ? examineData(call) : examine(call));
     const status = (['failed', 'warning'] as const).find((bad) => checks.some((check) => check.status === bad)) ?? 'ok';
     const text = call.json
       ? json({ status, checks })
       : checks.map((check) => lineOf(check, call.namedDataDir)).join('\n');
     call.surroundings.out(`${text}\n`);
-    if (!isAnswered) throw new NotDoneError(exitStatus.unreachable, 'unreachable', 'no node answers');
+    if (isUnanswered) throw new NotDoneError(exitStatus.unreachable, 'unreachable', 'no node answers');
     const bad = checks.filter(
       (check) => check.status === 'failed' || (check.status === 'warning' && call.options.strict === true),
     );
-    if (bad.length > 0)
-      throw new NotDoneError(exitStatus.failed, 'checks_failed', `checks not passed: ${bad.map(titleOf).join(', ')}`);
+    const titles = [...new Set(bad.map(titleOf))].join(', ');
+    if (bad.length > 0) throw new NotDoneError(exitStatus.failed, 'checks_failed', `checks not passed: ${titles}`);
   },
 };
 
-async function examine(call: Call): Promise<{ readonly checks: readonly Check[]; readonly isAnswered: boolean }> {
+async function examineData({ dataDir, isElsewhere, options, surroundings }: Call): Promise<Examination> {
+  if (isElsewhere) {
+    const message = "this check reads the data folder, so run it on the node's own machine, and without the node's URL";
+    throw new UsageError(message, 'runnel --datadir ~/.runnel doctor --data');
+  }
+  const { checkData, recoverArchive } = await import('./doctor-data.ts');
+  const recovered = options.recoverArchive === true ? await recoverArchive(dataDir, surroundings) : [];
+  return { checks: [...recovered, ...(options.data === true ? await checkData(dataDir, surroundings) : [])] };
+}
+
+async function examine(call: Call): Promise<Examination> {
   const { createClient } = await import('../../sdk/client/client.ts');
   const patience = AbortSignal.timeout(PATIENCE_MS);
   try {
-    return { ...(await createClient(await call.findNode()).doctor({}, patience)), isAnswered: true };
+    return await createClient(await call.findNode()).doctor({}, patience);
   } catch (error) {
     const isAway = (error instanceof ConnectionError || error instanceof NotDoneError) && error.code === 'unreachable';
     if (!isAway && !patience.aborted) throw error;
     const cause = patience.aborted
       ? `the node has not answered within ${PATIENCE_MS / 1_000} s`
       : (error as Error).message;
-    return { checks: await examineSilent(call, cause, patience.aborted), isAnswered: false };
+    return { checks: await examineSilent(call, cause, patience.aborted), isUnanswered: true };
   }
 }
 
@@ -71,9 +96,9 @@ async function examineSilent(
   return examineStopped(dataDir, surroundings.environment);
 }
 
-const titleOf = ({ name }: Check): string => (name === 'feeReserve' ? 'fee reserve' : name);
+const titleOf = ({ name }: AnyCheck): string => (name === 'feeReserve' ? 'fee reserve' : name);
 
-function lineOf(check: Check, namedDataDir: string | undefined): string {
+function lineOf(check: AnyCheck, namedDataDir: string | undefined): string {
   const { status, message, advice } = check;
   const todo = advice === undefined ? '' : ` → ${forDataDir(advice, namedDataDir)}`;
   return harmless(
