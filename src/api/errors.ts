@@ -210,6 +210,11 @@ const known: readonly {
     kind: 'conflict',
     hint: 'an invoice is never paid twice; `zgrep <payment hash> archive/*.gz` in the data folder shows the preimage',
   },
+  {
+    code: /^invoice_unknown$/,
+    message: /`archive`/,
+    hint: '`zgrep <payment hash> archive/*.gz` in the data folder shows the invoice; to refund it, make a new payment',
+  },
   { code: /^payee_is_self$/, kind: 'invalid', hint: '`runnel rebalance` moves money between your own channels' },
   { code: /^paths_unusable$/, kind: 'refused', hint: 'ask the payee for a new invoice' },
   { code: /^parts_required$/, kind: 'invalid' },

@@ -31,7 +31,9 @@ export function searchApi(node: ApiNode): Pick<NodeApi, 'search'> {
         ...channels.flatMap((shown) => channelOf(node, query, shown, peers)),
         ...transactionsOf(node, query, channels),
       ];
-      return foundOf(matches.length > 0 ? matches : await htlcsOf(node, query, channels));
+      return foundOf(
+        matches.length > 0 ? matches : [...archivedOf(node, query), ...(await htlcsOf(node, query, channels))],
+      );
     },
   };
 }
@@ -46,6 +48,14 @@ function paymentsOf({ payments }: ApiNode, query: Query): Match[] {
         .map((each) => ({ kind, id: hexOf(each.paymentHash), text: hashLabel(each) })),
     )
     .filter(({ id }) => isId(query, id));
+}
+
+/** Only a whole hash finds an archived record, since the database keeps too little of the hash to show it. */
+function archivedOf({ payments }: ApiNode, { digits }: Query): Match[] {
+  if (digits?.first.length !== HASH_DIGITS) return [];
+  return (['payment', 'invoice'] as const)
+    .filter((kind) => payments.archived.errorFor([kind], digits.first) !== undefined)
+    .map((kind) => ({ kind, id: digits.first, text: 'paid, and archived' }));
 }
 
 /** Finds the HTLCs of which the node has no record: those in flight, and by their whole hash those in the journals. */

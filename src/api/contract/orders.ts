@@ -27,6 +27,9 @@ const links = {
   cancelUrl: pageUrl.optional().meta({ description: 'Page to which the buyer can go back without paying' }),
 };
 
+/** The fields that the archive adds to the invoice of an order. */
+export const orderFields = { orderId, ...links };
+
 const order = newInvoice
   .extend({
     orderId,
@@ -74,7 +77,8 @@ export const ordersMethods = {
     summary: 'Show an order',
     description:
       'If the order has become unpayable and the token has the `invoice` permission, the route hints are refreshed ' +
-      'first.',
+      'first. If a paid order has been archived, the call fails with `order_unknown`, and the details of the error ' +
+      'have `archived: true` and the payment hash.',
     http: { method: 'GET', path: '/v1/orders/{orderId}' },
     needs: ['read', 'invoice'],
     input: z.strictObject({ orderId }),

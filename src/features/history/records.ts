@@ -1,3 +1,5 @@
+/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
+import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { channelReader, forwardView } from '../../api/answers/payments/forwards-api.ts';
@@ -5,10 +7,10 @@ import { invoiceView, paymentView } from '../../api/answers/payments/payment-vie
 import { purchaseView } from '../../api/answers/trade/purchases-api.ts';
 import { forward } from '../../api/contract/forwards.ts';
 import { invoice } from '../../api/contract/invoices.ts';
+import { orderFields } from '../../api/contract/orders.ts';
 import { payment } from '../../api/contract/payments.ts';
 import { purchase, sale } from '../../api/contract/purchases.ts';
-/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
-import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
+import { paidMsatOf } from '../../common/paid-amount.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import { substituteHashOf } from '../../lightning/payments/receiving/live-invoice.ts';
 import { Archived } from '../../lightning/payments/storage/archived.ts';
@@ -77,39 +79,41 @@ const INVOICES = `IIF(state IN ('paid', 'lost', 'expired', 'cancelled'), MAX(
       WHERE refunded_invoice = invoices.payment_hash)), NULL) AS ended_ms
   FROM invoices INDEXED BY invoices_by_time WHERE TRUE`;
 
-export function invoicePortions({ payments, options: { database } }: Node, limit: Limit): Iterable<Portion> {
+const invoiceWithOrder = invoice.extend(orderFields).partial({ orderId: true });
+
+export function invoicePortions({ payments, orders, options: { database } }: Node, limit: Limit): Iterable<Portion> {
   const [store, archived] = [new InvoiceStore(database), new Archived(database)];
-  return portionsOf(
-    database,
-    INVOICES,
-    (row) => ['invoices', row.payment_hash],
-    limit,
-    (row) => {
-      const { payment_hash: hash } = row;
-      const stored = store.get(hash);
-      if (stored === undefined) return undefined;
-      const metadata = appMetadata(database, 'incoming', row);
-      return {
-        lines: [lineOf(headOf('invoice', row), invoice, invoiceView(payments.getInvoice(hash))), ...metadata.lines],
-        commit() {
-          if (stored.state === 'paid') archived.count('invoices paid');
-          // The label of a paid invoice stays taken, so that a shop cannot have one order paid twice.
-          else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
-          if (stored.state === 'paid' || stored.state === 'lost')
-            archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data));
-          database.run(
-            `DELETE FROM invoice_channels WHERE channel_index IN (SELECT channel_index FROM channels)
+  return portionsOf(database, INVOICES, (row) => ['invoices', row.payment_hash], limit, (row) => {
+    const { payment_hash: hash } = row;
+    const stored = store.get(hash);
+    if (stored === undefined) return undefined;
+    const metadata = appMetadata(database, 'incoming', row);
+    const [record, order] = [payments.getInvoice(hash), orders.ofInvoice(hash)];
+    const view = { ...order, ...invoiceView(record) };
+    return {
+      lines: [lineOf(headOf('invoice', row), invoiceWithOrder, view), ...metadata.lines],
+      commit() {
+        if (stored.state === 'paid') archived.count('invoices paid');
+        // The label of a paid invoice stays taken, so that a shop cannot have one order paid twice.
+        else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
+        if (stored.state === 'paid' || stored.state === 'lost')
+          archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data), {
+            paidMsat: paidMsatOf(record),
+            paidAtMs: record.paidAtMs,
+          });
+        if (stored.state === 'paid' && order !== undefined) archived.addOrder(order.orderId, hash);
+        database.run(
+          `DELETE FROM invoice_channels WHERE channel_index IN (SELECT channel_index FROM channels)
              AND created_ms = ? AND payment_hash = ?`,
-            row.created_ms,
-            hash,
-          );
-          metadata.commit();
-          // The invoice's order and its row in `requested_invoices` go with it.
-          store.delete(hash);
-        },
-      };
-    },
-  );
+          row.created_ms,
+          hash,
+        );
+        metadata.commit();
+        // The invoice's order and its row in `requested_invoices` go with it.
+        store.delete(hash);
+      },
+    };
+  });
 }
 
 /** A refund stays as long as its invoice, which could otherwise be refunded again. */
@@ -121,32 +125,26 @@ const PAYMENTS = `IIF(EXISTS (SELECT 1 FROM invoices i WHERE i.payment_hash = pa
 export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
   const { database } = node.options;
   const [store, archived] = [new PaymentStore(database), new Archived(database)];
-  return portionsOf<{ charged_msat: Msat }>(
-    database,
-    PAYMENTS,
-    (row) => ['payments', row.payment_hash],
-    limit,
-    (row) => {
-      const { payment_hash: hash } = row;
-      const bought = purchaseOf(node, row);
-      if (bought === 'has credit') return undefined;
-      const record = node.payments.getPayment(hash);
-      const metadata = appMetadata(database, 'outgoing', row);
-      return {
-        lines: [lineOf(headOf('payment', row), payment, paymentView(record, node)), ...bought.lines, ...metadata.lines],
-        commit() {
-          if (record.status === 'succeeded') archived.addPayment(hash);
-          archived.count(record.status === 'succeeded' ? 'payments succeeded' : 'payments failed');
-          if (record.tokenId !== undefined) archived.count('charges', record.tokenId, row.charged_msat);
-          database.run("DELETE FROM labels WHERE kind = 'payment' AND payment_hash = ?", hash);
-          database.run('DELETE FROM success_actions WHERE payment_hash = ?', hash);
-          bought.commit();
-          metadata.commit();
-          store.delete(hash);
-        },
-      };
-    },
-  );
+  return portionsOf<{ charged_msat: Msat }>(database, PAYMENTS, (row) => ['payments', row.payment_hash], limit, (row) => {
+    const { payment_hash: hash } = row;
+    const bought = purchaseOf(node, row);
+    if (bought === 'has credit') return undefined;
+    const record = node.payments.getPayment(hash);
+    const metadata = appMetadata(database, 'outgoing', row);
+    return {
+      lines: [lineOf(headOf('payment', row), payment, paymentView(record, node)), ...bought.lines, ...metadata.lines],
+      commit() {
+        if (record.status === 'succeeded') archived.addPayment(hash);
+        archived.count(record.status === 'succeeded' ? 'payments succeeded' : 'payments failed');
+        if (record.tokenId !== undefined) archived.count('charges', record.tokenId, row.charged_msat);
+        database.run("DELETE FROM labels WHERE kind = 'payment' AND payment_hash = ?", hash);
+        database.run('DELETE FROM success_actions WHERE payment_hash = ?', hash);
+        bought.commit();
+        metadata.commit();
+        store.delete(hash);
+      },
+    };
+  });
 }
 
 const NOTHING: Portion = { lines: [], commit() {} };
@@ -185,28 +183,22 @@ const FORWARDS = `IIF(state = 'lost', NULL, finished_ms) AS ended_ms, incoming_c
 export function forwardPortions(node: Node, limit: Limit): Iterable<Portion> {
   const { database } = node.options;
   const [store, archived, channelAt] = [new CircuitStore(database), new Archived(database), channelReader(node)];
-  return portionsOf<{ incoming_channel: number; incoming_htlc_u64: bigint }>(
-    database,
-    FORWARDS,
-    (row) => ['circuits', row.incoming_channel, row.incoming_htlc_u64],
-    limit,
-    (row) => {
-      const { incoming_channel: channelIndex, incoming_htlc_u64: id } = row;
-      const stored = store.get(channelIndex, id);
-      if (stored === undefined) return undefined;
-      const record = forwardRecord(stored);
-      const head = { ...headOf('forward', row), id: `${channelIndex}.${id}.${row.created_ms}` };
-      return {
-        lines: [lineOf(head, forward, forwardView(record, channelAt))],
-        commit() {
-          if (record.status === 'failed') archived.count('forwards failed');
-          else archived.count('forwards settled', record.outgoingChannelIndex, record.feeMsat);
-          const sql = 'DELETE FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
-          database.run(sql, channelIndex, u64(id));
-        },
-      };
-    },
-  );
+  return portionsOf<{ incoming_channel: number; incoming_htlc_u64: bigint }>(database, FORWARDS, (row) => ['circuits', row.incoming_channel, row.incoming_htlc_u64], limit, (row) => {
+    const { incoming_channel: channelIndex, incoming_htlc_u64: id } = row;
+    const stored = store.get(channelIndex, id);
+    if (stored === undefined) return undefined;
+    const record = forwardRecord(stored);
+    const head = { ...headOf('forward', row), id: `${channelIndex}.${id}.${row.created_ms}` };
+    return {
+      lines: [lineOf(head, forward, forwardView(record, channelAt))],
+      commit() {
+        if (record.status === 'failed') archived.count('forwards failed');
+        else archived.count('forwards settled', record.outgoingChannelIndex, record.feeMsat);
+        const sql = 'DELETE FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
+        database.run(sql, channelIndex, u64(id));
+      },
+    };
+  });
 }
 
 interface SaleRow {

@@ -37,6 +37,10 @@ export class NotFound extends NwcError {
   }
 }
 
+/** An archived transaction was paid, so it must not be reported as `NOT_FOUND`. */
+const notFound = ({ node }: Wallet, paymentHash: string): Error =>
+  node.payments.archived.errorFor(['invoice', 'payment'], paymentHash) ?? new NotFound(paymentHash);
+
 /** NIP-47, "Metadata": relays need carry only 64 kB. Padding and base64 make 55 kB of this much. */
 const MAX_PAGE_BYTES = 40_000;
 const [USUAL_PAGE_LENGTH, MAX_PAGE_LENGTH] = [20, 50];
@@ -115,7 +119,7 @@ function lookupInvoice({ wallet, token, params }: Call): Transaction {
     (each) => invoice !== undefined && each.invoice?.toLowerCase() === invoice.toLowerCase(),
   );
   const best = named ?? mostTelling(seen(own)) ?? mostTelling(seen(keys));
-  if (best === undefined) throw new NotFound(paymentHash);
+  if (best === undefined) throw notFound(wallet, paymentHash);
   return best;
 }
 
@@ -183,7 +187,7 @@ async function makeHoldInvoice(call: Call): Promise<object> {
 
 /** A token of the API may cancel any invoice, but a connection ends only its own. */
 function ownInvoice({ wallet, token }: Call, paymentHash: string): string {
-  if (wallet.invoice(paymentHash)?.tokenId !== token.id) throw new NotFound(paymentHash);
+  if (wallet.invoice(paymentHash)?.tokenId !== token.id) throw notFound(wallet, paymentHash);
   return paymentHash;
 }
 

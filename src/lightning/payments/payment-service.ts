@@ -28,8 +28,9 @@ import {
 import { planProbe, type ProbeRequest } from './sending/probe.ts';
 import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode } from './sending/rebalancing.ts';
 import { Refunds, type RefundRequest } from './sending/refunds.ts';
+import { missing } from './storage/archived.ts';
 import type { StoredPayment } from './storage/payment-store.ts';
-import { PaymentsReader, unknown } from './storage/payments-reader.ts';
+import { PaymentsReader } from './storage/payments-reader.ts';
 import type { AcceptedHtlc } from './switch/accepted-htlcs.ts';
 import type { InterceptTerms, InterceptedHtlcs } from './switch/htlc-interceptor.ts';
 import { HtlcSwitch, type HtlcSwitchOptions } from './switch/htlc-switch.ts';
@@ -266,7 +267,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.#actors.command(() => {
       const isInvoice = invoices.get(paymentHash) !== undefined;
       const isPayment = payments.get(paymentHash)?.data.purpose === 'payment';
-      if (!isInvoice && !isPayment) throw unknown('payment_unknown', 'invoice or payment', paymentHash);
+      if (!isInvoice && !isPayment) throw missing(this.archived, ['invoice', 'payment'], paymentHash);
       if (isInvoice && label !== undefined) this.labels.checkFree(label, paymentHash);
       if (isInvoice) this.labels.set('invoice', paymentHash, label);
       if (isPayment) this.labels.set('payment', paymentHash, label);

@@ -144,6 +144,7 @@ export function addressRouter(
   }
 
   function failed(error: Error & { readonly code?: unknown }): Answer {
+    // This includes an archived invoice: without its text we cannot check the proof, and so must reveal nothing.
     if (error.code === 'invoice_unknown') return NOT_FOUND;
     report(error);
     return refusal(503, "The payee's node does not answer now. Try again later.");

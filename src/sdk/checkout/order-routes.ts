@@ -1,5 +1,6 @@
 /** Answers the buyer's browser: the page of an order, its status, and the script of the web component. */
 import { RunnelError } from '../../../protocols/errors.ts';
+import { archivedSaleOf } from '../../common/archived-sale.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { problemAnswer, type Answer } from '../paywall/admission/answer.ts';
@@ -28,6 +29,9 @@ export function orderRouter({ path: prefix, name, show, onProblem }: OrderRoutes
     try {
       return viewOf(await show(orderId), name);
     } catch (error) {
+      const sale = archivedSaleOf(error);
+      if (sale !== undefined)
+        return { status: 'paid', shop: name, description: 'Archived order', amountMsat: sale.paidMsat?.toString() };
       if (error instanceof RunnelError && error.code === 'order_unknown') return 404;
       onProblem(error as Error);
       return 503;

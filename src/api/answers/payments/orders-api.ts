@@ -3,6 +3,7 @@ import { readFiatPrice } from '../../../common/input/prices.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
 import type { Order } from '../../../lightning/payments/receiving/orders.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
+import { IN_ARCHIVE } from '../../../lightning/payments/storage/archived.ts';
 import type { Input, NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError, invalidRequest } from '../../errors.ts';
@@ -61,6 +62,13 @@ export function ordersApi(node: ApiNode): Pick<NodeApi, 'order' | 'showorder'> {
     showorder: async ({ orderId }, caller) => {
       const order = orders.get(orderId);
       if (order !== undefined) return view(order, caller);
+      const paymentHash = payments.archived.hashOfOrder(orderId);
+      if (paymentHash !== undefined) {
+        throw new ApiError('notFound', 'order_unknown', `the order was paid, and its record is ${IN_ARCHIVE}`, {
+          details: { ...payments.archived.errorFor(['invoice'], paymentHash)?.details, orderId },
+          hint: `\`zgrep ${orderId} archive/*.gz\` in the data folder shows the order`,
+        });
+      }
       const hint = 'an unpaid order is deleted an hour after it expired';
       throw new ApiError('notFound', 'order_unknown', 'no order has this id', { hint });
     },

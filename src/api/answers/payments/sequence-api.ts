@@ -15,6 +15,8 @@ export function sequenceApi(node: ApiNode, recentEntries = RECENT_ENTRIES): Pick
     sequence: async ({ paymentHash: digits }) => {
       const paymentHash = findHash(node.payments, ['payment', 'probe', 'invoice', 'forward'], digits);
       const { traces, isSearchWhole } = await traceChannels(node, paymentHash, recentEntries);
+      const archived = node.payments.archived.errorFor(['invoice', 'payment'], hexOf(paymentHash));
+      if (archived !== undefined && traces.length === 0) throw archived;
       const aliases = [node.nodeId, ...traces.map(({ peerId }) => peerId)].flatMap((nodeId) => {
         const alias = aliasOf(node, nodeId);
         return alias === undefined ? [] : [[nodeId, alias] as const];
@@ -22,7 +24,9 @@ export function sequenceApi(node: ApiNode, recentEntries = RECENT_ENTRIES): Pick
       return {
         paymentHash: hexOf(paymentHash),
         nodeId: node.nodeId,
-        isPayer: node.payments.searchHashes('payment', hexOf(paymentHash)).length > 0,
+        isPayer:
+          node.payments.searchHashes('payment', hexOf(paymentHash)).length > 0 ||
+          node.payments.archived.hasPayment(paymentHash),
         aliases: Object.fromEntries(aliases),
         traces,
         isSearchWhole,

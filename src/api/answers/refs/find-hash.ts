@@ -1,6 +1,7 @@
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
+import type { Archived } from '../../../lightning/payments/storage/archived.ts';
 import type { HashMatch, Hashed } from '../../../lightning/payments/storage/hash-search.ts';
 import { ApiError } from '../../errors.ts';
 import { onlyCandidate } from './candidates.ts';
@@ -13,7 +14,7 @@ const HASH_DIGITS = 64;
  * counts, so that no list shows more.
  */
 export function findHash(
-  payments: Pick<PaymentService, 'searchHashes'>,
+  payments: Pick<PaymentService, 'searchHashes'> & { readonly archived: Pick<Archived, 'errorFor'> },
   kinds: Hashed | readonly [Hashed, ...Hashed[]],
   digits: string,
   tokenId?: number,
@@ -31,6 +32,9 @@ export function findHash(
   const found = onlyCandidate(kind, digits, [...candidates.values()]);
   if (found !== undefined) return found;
   const all = [kind, ...others];
+  // The archive does not say which token made a record.
+  const archived = tokenId === undefined ? payments.archived.errorFor(all, digits) : undefined;
+  if (archived !== undefined) throw archived;
   throw new ApiError(
     'refused',
     `${kind}_unknown`,

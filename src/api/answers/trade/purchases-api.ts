@@ -48,6 +48,8 @@ export function purchasesApi(node: ApiNode): Pick<NodeApi, 'purchases' | 'update
       const hash = bytesOf(paymentHash);
       const isOwn = (purchase: PurchaseRecord): boolean => caller === undefined || purchase.tokenId === caller.id;
       const before = purchases.get(hash);
+      const archived = before === undefined ? node.payments.archived.errorFor(['payment'], paymentHash) : undefined;
+      if (archived !== undefined) throw archived;
       if (before === undefined || !isOwn(before)) {
         const message = `this token made no purchase with the payment hash ${paymentHash}`;
         throw new ApiError('notFound', 'purchase_unknown', message, {

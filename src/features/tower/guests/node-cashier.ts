@@ -1,3 +1,4 @@
+import { archivedSaleOf } from '../../../common/archived-sale.ts';
 import type { Gate } from '../../../common/runtime/gate.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
 import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
@@ -31,6 +32,8 @@ export function nodeCashier({ payments, slots, gate }: Payee): Cashier {
         if (status === 'paid' && paidAtMs !== undefined) return { status, paidAtMs };
         return { status: status === 'expired' || status === 'canceled' ? 'void' : 'open' };
       } catch (error) {
+        const paidAtMs = archivedSaleOf(error)?.paidAtMs;
+        if (paidAtMs !== undefined) return { status: 'paid', paidAtMs };
         // The node may have been restored from its seed since, or may be another one.
         if (error instanceof PaymentError && error.code === 'invoice_unknown') return { status: 'void' };
         throw error;

@@ -12,6 +12,7 @@ import { hashTaken, PaymentError } from '../errors.ts';
 import { isBolt12, type PaymentsListener } from '../in-turn-payments.ts';
 import { invoiceChange, type MoneyListener } from '../money-changes.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from '../records.ts';
+import { missing } from '../storage/archived.ts';
 import { hashKey, type InvoiceStore } from '../storage/invoice-store.ts';
 import type { CurrentTurn } from '../switch/current-turn.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
@@ -321,8 +322,7 @@ export class InvoiceRegistry {
   #known(paymentHash: Uint8Array): LiveInvoice {
     const invoice = this.#find(paymentHash);
     if (invoice !== undefined) return invoice;
-    const key = hashKey(paymentHash);
-    throw new PaymentError('invoice_unknown', `no invoice has the payment hash ${key}`, { paymentHash: key });
+    throw missing(this.#options.store.archived, ['invoice'], paymentHash);
   }
 
   #add(invoice: LiveInvoice): LiveInvoice {

@@ -102,7 +102,7 @@ export class PaymentSender {
     if (this.#live.has(key)) throw stillInFlight(key);
     const earlier = this.#options.store.get(paymentHash);
     if (earlier?.state === 'succeeded') return;
-    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
+    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(hexOf(paymentHash));
     const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);
     this.budgets.check(payment);
     if (purchase !== undefined) {

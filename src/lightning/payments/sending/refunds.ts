@@ -130,7 +130,8 @@ export class Refunds {
     const key = hashKey(paymentHash);
     if (invoice === undefined || (tokenId !== undefined && invoice.tokenId !== tokenId)) {
       const what = tokenId === undefined ? 'no invoice has' : 'this token made no invoice with';
-      throw new PaymentError('invoice_unknown', `${what} the payment hash ${key}`, { paymentHash: key });
+      const archived = invoice === undefined ? this.#options.invoices.archived.errorFor(['invoice'], key) : undefined;
+      throw archived ?? new PaymentError('invoice_unknown', `${what} the payment hash ${key}`, { paymentHash: key });
     }
     if (invoice.state === 'paid') return invoice;
     if (invoice.state === 'settling') {

@@ -1,9 +1,10 @@
-import { hexOf } from '../../../../protocols/hex.ts';
-import { sumOf, type Msat } from '../../../../protocols/units.ts';
-import type { Database, Migration } from '../../../common/storage/database.ts';
 /** Stores the hashes and totals that we still need after the `history` feature has archived old records. */
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
+import { sumOf, type Msat } from '../../../../protocols/units.ts';
+import type { ArchivedSale } from '../../../common/archived-sale.ts';
+import type { Database, Migration } from '../../../common/storage/database.ts';
 import { plainRows } from '../../../common/storage/row-reader.ts';
-import { PaymentError } from '../errors.ts';
+import { PaymentError, type PaymentErrorCode } from '../errors.ts';
 
 export const archivedMigration: Migration = {
   name: 'what remains of archived records',
@@ -19,6 +20,20 @@ export const archivedMigration: Migration = {
     ) STRICT, WITHOUT ROWID;
   `,
 };
+
+/** The new columns are null for invoices that were archived earlier. */
+export const archivedSalesMigration: Migration = {
+  name: 'amounts and orders of archived invoices',
+  sql: `
+    ALTER TABLE archived_invoices ADD COLUMN paid_msat INTEGER;
+    ALTER TABLE archived_invoices ADD COLUMN paid_ms INTEGER;
+    CREATE TABLE archived_orders (id BLOB PRIMARY KEY, payment_hash BLOB NOT NULL) STRICT, WITHOUT ROWID;
+  `,
+};
+
+const HASH_DIGITS = 64;
+
+type Kind = 'invoice' | 'payment' | 'probe';
 
 /**
  * Returns the first 16 bytes of a payment hash, which is all that we store. Prefixes of this length do not collide by
@@ -45,16 +60,24 @@ export interface ArchivedTotal {
 /** The location of the archive, for use in error messages. */
 export const IN_ARCHIVE = 'in the folder `archive` of the data folder';
 
-export function paymentArchived(hash: Uint8Array): PaymentError {
-  const paymentHash = hexOf(hash);
-  const message = `the payment ${paymentHash} has succeeded before, and its record is ${IN_ARCHIVE}`;
-  return new PaymentError('payment_archived', message, { paymentHash });
+/** A paywall or a watchtower may first ask about a payment when the invoice is already archived. */
+interface SaleRow {
+  readonly paid_msat: Msat | null;
+  readonly paid_ms: number | null;
 }
 
 const totalRows = plainRows<{ name: string; subject: number; total: number; amount_msat: Msat }>('archived_totals', [
   'name',
   'subject',
 ]);
+function archivedError(code: PaymentErrorCode, digits: string, kind: Kind, outcome: string, more = {}): PaymentError {
+  const isWhole = digits.length === HASH_DIGITS;
+  const message = `the ${kind} ${digits}${isWhole ? '' : '…'} ${outcome}, and its record is ${IN_ARCHIVE}`;
+  return new PaymentError(code, message, { archived: true, ...(isWhole && { paymentHash: digits, ...more }) });
+}
+
+export const paymentArchived = (digits: string): PaymentError =>
+  archivedError('payment_archived', digits, 'payment', 'has succeeded before');
 
 export class Archived {
   readonly #database: Database;
@@ -67,6 +90,22 @@ export class Archived {
   hasPayment(paymentHash: Uint8Array): boolean {
     const sql = 'SELECT 1 AS found FROM archived_payments WHERE hash_start = ?';
     return this.#database.get(sql, startOf(paymentHash)) !== undefined;
+  }
+
+  /**
+   * Returns the error that reports a record as archived, or undefined if there is no such record. Every call that finds
+   * no invoice or payment asks here before it reports the hash as unknown. `digits` is a payment hash or its prefix.
+   */
+  errorFor(kinds: readonly string[], digits: string): PaymentError | undefined {
+    const range = ['0', 'f'].map((digit) => startOf(bytesOf(digits.padEnd(HASH_DIGITS, digit))));
+    const find = <Row extends object>(kind: 'invoice' | 'payment'): Row | undefined =>
+      kinds.includes(kind)
+        ? this.#database.get<Row>(`SELECT * FROM archived_${kind}s WHERE hash_start BETWEEN ? AND ? LIMIT 1`, ...range)
+        : undefined;
+    const sale = find<SaleRow>('invoice');
+    if (sale === undefined) return find('payment') && paymentArchived(digits);
+    const paid = { paidMsat: sale.paid_msat ?? undefined, paidAtMs: sale.paid_ms ?? undefined };
+    return archivedError('invoice_unknown', digits, 'invoice', 'was paid', paid);
   }
 
   addPayment(paymentHash: Uint8Array): void {
@@ -84,8 +123,20 @@ export class Archived {
     return row && { substituteHash: row.stand_in_hash ?? undefined };
   }
 
-  addInvoice(paymentHash: Uint8Array, substituteHash: Uint8Array | undefined): void {
-    this.#database.run('INSERT OR IGNORE INTO archived_invoices VALUES (?, ?)', startOf(paymentHash), substituteHash);
+  addInvoice(paymentHash: Uint8Array, substituteHash: Uint8Array | undefined, sale: ArchivedSale): void {
+    const sql = 'INSERT OR IGNORE INTO archived_invoices VALUES (?, ?, ?, ?)';
+    this.#database.run(sql, startOf(paymentHash), substituteHash, sale.paidMsat, sale.paidAtMs);
+  }
+
+  /** Returns the payment hash (hex) of a paid order that has been archived. */
+  hashOfOrder(orderId: string): string | undefined {
+    const sql = 'SELECT payment_hash FROM archived_orders WHERE id = ?';
+    const row = this.#database.get<{ payment_hash: Uint8Array }>(sql, bytesOf(orderId));
+    return row && hexOf(row.payment_hash);
+  }
+
+  addOrder(orderId: string, paymentHash: Uint8Array): void {
+    this.#database.run('INSERT OR IGNORE INTO archived_orders VALUES (?, ?)', bytesOf(orderId), paymentHash);
   }
 
   /** Returns a total over archived records. If `subject` is given, the total covers only that API token or channel. */
@@ -106,4 +157,14 @@ export class Archived {
       amountMsat,
     );
   }
+}
+
+/** Creates the error for a payment hash that has no record of these kinds in the database. The last kind gives the code. */
+export function missing(archived: Archived, kinds: readonly [...Kind[], Kind], hash: Uint8Array): PaymentError {
+  const paymentHash = hexOf(hash);
+  const message = `no ${kinds.join(' or ')} has the payment hash ${paymentHash}`;
+  return (
+    archived.errorFor(kinds, paymentHash) ??
+    new PaymentError(`${kinds.at(-1) as Kind}_unknown`, message, { paymentHash })
+  );
 }

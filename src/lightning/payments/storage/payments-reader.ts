@@ -2,7 +2,6 @@ import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { HopPayload } from '../../routing/hop-payloads.ts';
 import { SuccessActions } from '../addresses/success-actions.ts';
-import { PaymentError } from '../errors.ts';
 import { invoiceRecord } from '../receiving/invoice-record.ts';
 import type {
   ForwardStatus,
@@ -15,11 +14,11 @@ import type {
 } from '../records.ts';
 import { partPayloads } from '../sending/part-onion.ts';
 import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
-import { Archived, IN_ARCHIVE, paymentArchived } from './archived.ts';
+import { Archived, missing } from './archived.ts';
 import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
 import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
-import { hashKey, InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
+import { InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
 import { Labels, type Labelled } from './labels.ts';
 import {
   PaymentStore,
@@ -68,8 +67,7 @@ export class PaymentsReader {
    */
   getPayment(paymentHash: Uint8Array): PaymentRecord {
     const payment = this.findPayment(paymentHash);
-    if (payment === undefined && this.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
-    if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
+    if (payment?.data.purpose !== 'payment') throw missing(this.archived, ['payment'], paymentHash);
     return this.#completePayment(paymentRecord(payment));
   }
 
@@ -94,7 +92,7 @@ export class PaymentsReader {
   /** Returns a probe, or throws a `PaymentError` with the code `probe_unknown`. */
   getProbe(paymentHash: Uint8Array): ProbeRecord {
     const probe = this.stores.payments.get(paymentHash);
-    if (probe?.data.purpose !== 'probe') throw unknown('probe_unknown', 'probe', paymentHash);
+    if (probe?.data.purpose !== 'probe') throw missing(this.archived, ['probe'], paymentHash);
     return probeRecord(probe);
   }
 
@@ -102,10 +100,7 @@ export class PaymentsReader {
   getInvoice(paymentHash: Uint8Array): InvoiceRecord {
     const invoice = this.stores.invoices.get(paymentHash);
     if (invoice !== undefined) return this.completeInvoice(invoiceRecord(invoice));
-    if (this.archived.invoice(paymentHash) === undefined) throw unknown('invoice_unknown', 'invoice', paymentHash);
-    const key = hashKey(paymentHash);
-    const message = `the invoice ${key} was paid, and its record is ${IN_ARCHIVE}`;
-    throw new PaymentError('invoice_unknown', message, { paymentHash: key, archived: true });
+    throw missing(this.archived, ['invoice'], paymentHash);
   }
 
   /** Returns the invoice with this label, if there is one. */
@@ -193,14 +188,4 @@ export class PaymentsReader {
     const successAction = status === 'succeeded' && preimage && this.successActions.get(paymentHash, preimage);
     return successAction ? { successAction, ...labelled } : labelled;
   }
-}
-
-/** Creates the error for an unknown payment hash. */
-export function unknown(
-  code: 'payment_unknown' | 'probe_unknown' | 'invoice_unknown',
-  what: string,
-  paymentHash: Uint8Array,
-): PaymentError {
-  const key = hashKey(paymentHash);
-  return new PaymentError(code, `no ${what} has the payment hash ${key}`, { paymentHash: key });
 }

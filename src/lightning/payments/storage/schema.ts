@@ -1,5 +1,5 @@
 import type { Migration } from '../../../common/storage/database.ts';
-import { archivedMigration } from './archived.ts';
+import { archivedMigration, archivedSalesMigration } from './archived.ts';
 import { totalsMigration } from './totals-schema.ts';
 
 /** Replaces NUL characters in an untrusted invoice description. SQLite would truncate the text at the first NUL. */
@@ -299,4 +299,5 @@ export const paymentsMigrations: readonly Migration[] = [
     `,
   },
   { name: 'checksums of searches', sql: 'ALTER TABLE payment_searches ADD COLUMN checksum INTEGER;' },
+  archivedSalesMigration,
 ];

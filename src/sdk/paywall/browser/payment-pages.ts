@@ -2,6 +2,7 @@
 import { toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import { formatMsat, formatSat } from '../../../common/amounts.ts';
+import { archivedSaleOf } from '../../../common/archived-sale.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
@@ -149,6 +150,8 @@ export class PaymentPages {
       try {
         return (await client.invoices({ paymentHash }, signal)).invoices[0];
       } catch (error) {
+        const sale = archivedSaleOf(error);
+        if (sale !== undefined) return { status: 'paid', paymentHash, receivedMsat: sale.paidMsat };
         // The node deletes an unpaid invoice some time after its expiry.
         if (error instanceof ApiError && error.code === 'invoice_unknown') return { status: 'expired', paymentHash };
         throw error;

@@ -21,7 +21,7 @@ function setUp() {
     delete: (hash: Uint8Array) => store.rows.delete(hexOf(hash)),
     saveText: vi.fn(),
     beingPaid: () => store.inStates('collecting', 'held', 'settling'),
-    archived: { invoice: () => world.archived },
+    archived: { invoice: () => world.archived, errorFor: () => undefined },
     nextExpiryMs: () =>
       open().length === 0 ? undefined : Math.min(...open().map(({ expiresAtMs }: Fake) => expiresAtMs)),
     expired: (nowMs: number) =>

@@ -8,7 +8,7 @@ const match = (digits: string, description?: string): HashMatch => ({
   amountMsat: 1_000_000n,
   description,
 });
-const finding = (...matches: HashMatch[]) => ({ searchHashes: () => matches });
+const finding = (...matches: HashMatch[]) => ({ searchHashes: () => matches, archived: { errorFor: () => undefined } });
 
 describe('a payment hash', () => {
   it('is found by its first digits', () => {
