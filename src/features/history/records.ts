@@ -139,6 +139,7 @@ export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
         if (record.tokenId !== undefined) archived.count('charges', record.tokenId, row.charged_msat);
         database.run("DELETE FROM labels WHERE kind = 'payment' AND payment_hash = ?", hash);
         database.run('DELETE FROM success_actions WHERE payment_hash = ?', hash);
+        node.payments.uncachePayment(hash);
         bought.commit();
         metadata.commit();
         store.delete(hash);

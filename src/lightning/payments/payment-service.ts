@@ -375,6 +375,11 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return liquidityFeeMsat === 0n ? completed : { liquidityFeeMsat, ...completed };
   }
 
+  /** Must be called when a payment is archived, since a node that pays rarely still has its last payment cached. */
+  uncachePayment(paymentHash: Uint8Array): void {
+    this.#actors.payments.uncache(paymentHash);
+  }
+
   protected override findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
     return this.#actors.payments.justWritten(paymentHash) ?? super.findPayment(paymentHash);
   }

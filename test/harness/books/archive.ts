@@ -10,11 +10,17 @@ import { answered, entriesOf, summaryOf } from './books.ts';
 export class MemoryArchive implements ArchiveFiles {
   /** Runs before each addition, and may throw. */
   beforeAppend: () => void = () => {};
+  /** Each check of the files reports this, if it is set. */
+  damage: string | undefined;
   readonly #texts: string[] = [];
 
   append(_month: string, text: string): void {
     this.beforeAppend();
     this.#texts.push(text);
+  }
+
+  async repair(_signal: AbortSignal, onRepair: (month: string, message: string) => void): Promise<void> {
+    if (this.damage !== undefined) onRepair('2026-03', this.damage);
   }
 
   /** Returns the data of the lines of one type. A repeated line counts once. */
@@ -25,7 +31,7 @@ export class MemoryArchive implements ArchiveFiles {
   }
 }
 
-const textOf = (value: unknown): string =>
+export const textOf = (value: unknown): string =>
   JSON.stringify(value, (_, each: unknown) => (typeof each === 'bigint' ? String(each) : each));
 
 /** Returns what archiving before `cutMs` must not change, by name. Only periods that end in the past can be compared. */

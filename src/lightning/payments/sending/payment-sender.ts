@@ -80,6 +80,10 @@ export class PaymentSender {
     return this.#written.get(hashKey(paymentHash));
   }
 
+  uncache(paymentHash: Uint8Array): void {
+    this.#written.delete(hashKey(paymentHash));
+  }
+
   /**
    * Returns a payment's state, including uncommitted changes from the current turn. Returns undefined if no payment has
    * this hash.
@@ -102,7 +106,7 @@ export class PaymentSender {
     if (this.#live.has(key)) throw stillInFlight(key);
     const earlier = this.#options.store.get(paymentHash);
     if (earlier?.state === 'succeeded') return;
-    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(hexOf(paymentHash));
+    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(key);
     const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);
     this.budgets.check(payment);
     if (purchase !== undefined) {

@@ -25,7 +25,7 @@ export interface RefundRequest extends PaymentLimits {
 
 export interface RefundsOptions {
   readonly payer: Payer;
-  readonly invoices: Pick<InvoiceStore, 'get'>;
+  readonly invoices: Pick<InvoiceStore, 'get' | 'archived'>;
   readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
   /** Returns all payments that are in flight or that ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;

@@ -7,10 +7,13 @@ import { START_MS } from '../../../../src/devnet/testing/simulated/chain.ts';
 import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
 import { archiveBefore } from '../../../../src/features/history/archiver.ts';
 import { settings } from '../../../../src/features/history/contract.ts';
+import { nodeCashier } from '../../../../src/features/tower/guests/node-cashier.ts';
+import { orderRouter } from '../../../../src/sdk/checkout/order-routes.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
-import { archiveFaults, MemoryArchive } from '../../../harness/books/archive.ts';
+import { archiveFaults, MemoryArchive, textOf } from '../../../harness/books/archive.ts';
 import { answered, bookFaults } from '../../../harness/books/books.ts';
 import { hostedMesh, LINE, PAIR, pay } from '../../../harness/mesh/test-meshes.ts';
+import { connected } from '../../../harness/nwc/apps.ts';
 
 const DAY_MS = 86_400_000;
 const LOOK_MS = 660_000;
@@ -63,6 +66,15 @@ describe('the limit on history', () => {
     expect(files.of('invoice')).toMatchObject([{ invoice, preimage, status: 'paid' }]);
     expect(await alice.books({})).toMatchObject({ isBalanced: true, archivedBeforeMs: expect.any(Number) });
     await expect(alice.pay({ invoice })).rejects.toMatchObject({ code: 'payment_archived' });
+  });
+
+  it('has the files checked after it has added to them, and reports a repair', async () => {
+    const { mesh, files, alice, bob } = await limitedMesh('repair');
+    await pay(alice, bob);
+    files.beforeAppend = () => (files.damage = '2026-03.jsonl.gz was damaged');
+    await mesh.warp('33 days');
+    await mesh.wait(LOOK_MS);
+    expect((await alice.overview()).alarms).toMatchObject([{ code: 'archive_repaired', message: files.damage }]);
   });
 
   it('does not follow a clock that is ahead of the blocks', async () => {
@@ -143,7 +155,130 @@ describe('an archived payment', () => {
   });
 });
 
+describe('an archived sale', () => {
+  it('is reported as archived by every call, and found by the id of its order', async () => {
+    const { mesh, host, files, archive, alice, bob } = await cutMesh('sale');
+    const { orderId, paymentHash, invoice } = await bob.order({
+      amountMsat: 6_000n,
+      label: 'cart',
+      returnUrl: '/thanks',
+    });
+    await alice.pay({ invoice, purchase: { url: 'https://shop.example/a', challenge: 'L402' } });
+    await alice.updatepurchase({ paymentHash, requests: 1, spentMsat: 6_000n, leftMsat: 0n });
+    await mesh.wait(2_000);
+    const cashier = nodeCashier(host.simulated('bob').node);
+    const billed = cashier.statusOf(bytesOf(paymentHash));
+    for (const name of ['alice', 'bob']) await archive(name);
+    const back = await alice.invoice({ amountMsat: 1_000n });
+    const detailsOf = (call: Promise<unknown>) => call.then(String, ({ details }) => details);
+    const ofSale = (hash: string) => [
+      bob.invoices({ paymentHash: hash }),
+      bob.refund({ paymentHash: hash, invoice: back.invoice }),
+      bob.cancelinvoice({ paymentHash: hash }),
+      bob.settleinvoice({ paymentHash: hash }),
+      bob.renewinvoice({ paymentHash: hash }),
+      bob.label({ paymentHash: hash, label: 'new' }),
+      alice.payment({ paymentHash: hash }),
+      alice.onion({ paymentHash: hash, attempt: 0 }),
+      alice.payerproof({ paymentHash: hash }),
+      alice.label({ paymentHash: hash, label: 'new' }),
+    ];
+    const whole = [
+      ...ofSale(paymentHash),
+      bob.invoices({ label: 'cart' }),
+      bob.order({ amountMsat: 6_000n, label: 'cart' }),
+      bob.showorder({ orderId }),
+      alice.updatepurchase({ paymentHash, requests: 2, spentMsat: 6_000n, leftMsat: 0n }),
+    ];
+    expect(await Promise.all(whole.map(detailsOf))).toMatchObject(whole.map(() => ({ archived: true, paymentHash })));
+    const byPrefix = await Promise.all(ofSale(paymentHash.slice(0, 9)).map(detailsOf));
+    expect(byPrefix).toEqual(byPrefix.map(() => ({ archived: true })));
+    for (const details of await Promise.all(ofSale('00'.repeat(32)).map(detailsOf)))
+      expect(details).not.toHaveProperty('archived');
+    // A token must not be able to list the hashes of others by their prefixes.
+    const app = createClient({
+      url: alice.url,
+      token: (await alice.createtoken({ can: ['pay'], budgetSat: 1n })).token,
+    });
+    expect(await detailsOf(app.payment({ paymentHash: paymentHash.slice(0, 9) }))).toEqual({});
+
+    expect((await bob.search({ query: invoice })).matches[0]).toMatchObject({
+      kind: 'invoice',
+      text: 'paid, and archived',
+    });
+    expect(await alice.sequence({ paymentHash })).toMatchObject({ isPayer: true });
+    expect([billed.status, cashier.statusOf(bytesOf(paymentHash))]).toEqual(['paid', billed]);
+    expect(files.of('invoice')).toMatchObject([{ orderId, paymentHash, label: 'cart', returnUrl: '/thanks' }]);
+    const show = (id: string) => bob.showorder({ orderId: id });
+    const route = orderRouter({ path: '', name: undefined, show, onProblem: expect.unreachable });
+    const page = await route({ path: `/${orderId}/status` } as Parameters<typeof route>[0]);
+    expect([page?.status, JSON.parse(String(page?.body))]).toMatchObject([200, { status: 'paid', amountMsat: '6000' }]);
+  });
+
+  it('is neither unknown to a wallet app, nor paid again for it', async () => {
+    const { mesh, host, alice, bob, app } = await connected({ budgetSat: 10_000n, per: 'total' });
+    const { invoice, paymentHash } = await bob.invoice({ amountMsat: 250_000n });
+    expect((await app.call('pay_invoice', { invoice })).error).toBeNull();
+    await mesh.wait(2_000);
+    const { simulation } = host;
+    await answered(
+      simulation,
+      archiveBefore(host.simulated('alice').node, new MemoryArchive(), simulation.clock.now()),
+    );
+    const balance = await alice.balance();
+    const error = { code: 'OTHER', message: expect.stringMatching(/has succeeded before.*`archive`/) };
+    expect(await app.call('lookup_invoice', { payment_hash: paymentHash })).toMatchObject({ error });
+    expect(await app.call('pay_invoice', { invoice })).toMatchObject({ error });
+    expect(await alice.balance()).toEqual(balance);
+  });
+});
+
 describe('archiving', () => {
+  it('keeps every field of a record, and does not reopen what was used once', async () => {
+    const { mesh, files, archive, alice, bob } = await cutMesh('fields', LINE);
+    const carol = mesh.node('carol');
+    const odd = await carol.invoice({ amountMsat: 1n, description: '*#;"@0" \\ \n é 漢 🎉 \u2028', label: 'ü*#' });
+    await alice.pay({ invoice: odd.invoice, label: 'mine' });
+    await alice.pay({ invoice: (await carol.invoice({ amountMsat: 5_000n, blind: true })).invoice });
+    await alice.keysend({ nodeId: carol.nodeId, amountMsat: 9n, records: ['18446744073709551615=00ff', '65537='] });
+    const { offer } = await carol.offer({ amountMsat: 7_000n, description: 'once', singleUse: true });
+    await alice.pay({ invoice: offer, payerNote: 'note' });
+    const { request } = await alice.payout({ amountMsat: 3_000n, description: 'prize' });
+    await carol.sendinvoice({ request });
+    await mesh.wait(2_000);
+    const { payments } = await alice.payments();
+    const shown = {
+      payment: await Promise.all(payments.map(({ paymentHash }) => alice.payment({ paymentHash }))),
+      invoice: (await carol.invoices()).invoices,
+      forward: (await bob.forwards()).forwards,
+    };
+    for (const name of ['alice', 'bob', 'carol']) await archive(name);
+    for (const type of ['payment', 'invoice', 'forward'] as const)
+      expect(new Set(files.of(type))).toEqual(new Set(JSON.parse(textOf(shown[type]))));
+    await expect(bob.pay({ invoice: offer })).rejects.toMatchObject({ code: 'request_refused' });
+    await expect(bob.sendinvoice({ request })).rejects.toMatchObject({ code: 'request_refused' });
+  });
+
+  it('leaves a held payment and a refund in flight, and takes them once they have ended', async () => {
+    const { mesh, files, archive, alice, bob } = await cutMesh('held');
+    const held = await bob.holdinvoice({ amountMsat: 40_000_000n });
+    const { paymentHash } = await alice.pay({ invoice: (await bob.invoice({ amountMsat: 90_000_000n })).invoice });
+    const back = await alice.holdinvoice({ amountMsat: 5_000_000n });
+    await alice.pay({ invoice: held.invoice, timeoutSeconds: 1 });
+    await bob.refund({ paymentHash, invoice: back.invoice, timeoutSeconds: 1 });
+    async function archiveBoth(): Promise<number[]> {
+      await mesh.wait(2_000);
+      for (const name of ['alice', 'bob']) await archive(name);
+      return [(await alice.payments()).total, (await bob.invoices()).total];
+    }
+    expect(await archiveBoth()).toEqual([1, 2]);
+    await bob.settleinvoice({ paymentHash: held.paymentHash });
+    await alice.settleinvoice({ paymentHash: back.paymentHash });
+    expect(await archiveBoth()).toEqual([0, 0]);
+    expect(files.of('invoice')).toContainEqual(expect.objectContaining({ paymentHash, refundedMsat: '5000000' }));
+    for (const node of [alice, bob]) expect(await node.books({})).toMatchObject({ isBalanced: true });
+  });
+
   it('keeps the books and the totals of payer, forwarder and payee, also if a kill repeats a portion', async () => {
     const { mesh, host, alice, bob } = await cutMesh('books', LINE);
     for (let count = 0; count < 3; count++) await pay(alice, mesh.node('carol'), 250_001n);

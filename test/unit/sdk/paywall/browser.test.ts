@@ -4,10 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { startMesh, type TestMesh } from '../../../../src/devnet/testing/testing.ts';
+import { archiveBefore } from '../../../../src/features/history/archiver.ts';
 import { Quotes } from '../../../../src/sdk/paywall/admission/quotes.ts';
 import { withoutPaywallCookies } from '../../../../src/sdk/paywall/browser/cookies.ts';
 import type { PaywallOptions, Price } from '../../../../src/sdk/paywall/paywall.ts';
+import { MemoryArchive } from '../../../harness/books/archive.ts';
+import { answered } from '../../../harness/books/books.ts';
 import { compilePrograms } from '../../../harness/cluster/programs.ts';
+import { hostedMesh, PAIR } from '../../../harness/mesh/test-meshes.ts';
 import { paywallFor } from '../../../harness/paywall/mesh-paywall.ts';
 import { receiptOf } from '../../../harness/paywall/shop.ts';
 
@@ -87,6 +91,17 @@ it('keeps what two closed tabs have paid, also in another process of the app', a
   const statuses = [];
   for (const path of ['/a', '/b', '/c']) statuses.push((await browser.get(path)).status);
   expect([statuses, browser.jar.size]).toEqual([[200, 200, 402], 2]);
+});
+
+it('credits a payment whose invoice is archived before the buyer comes back', async () => {
+  const { mesh: own, host } = await hostedMesh('archived', { channels: PAIR });
+  const browser = new Browser(paywallFor(own.node('bob'), {}).fetch({ msat: 2_000n }, () => new Response('goods')));
+  await own.node('alice').pay({ invoice: (await browser.get('/a')).view.invoice });
+  await own.wait(2_000);
+  const { simulation } = host;
+  await answered(simulation, archiveBefore(host.simulated('bob').node, new MemoryArchive(), simulation.clock.now()));
+  expect((await own.node('bob').invoices()).total).toBe(0);
+  expect(await browser.get('/a')).toMatchObject({ status: 200, text: 'goods' });
 });
 
 it('charges nothing for a reload, unless the answer must be new or was repeated ten times', async () => {
