@@ -55,7 +55,8 @@ export const doctorVerb: LocalVerb = {
 
 async function examineData({ dataDir, isElsewhere, options, surroundings }: Call): Promise<Examination> {
   if (isElsewhere) {
-    const message = "this check reads the data folder, so run it on the node's own machine, and without the node's URL";
+    const message =
+      "this check reads the data folder, so run it on the node's own machine, without --host or RUNNEL_HOST";
     throw new UsageError(message, 'runnel --datadir ~/.runnel doctor --data');
   }
   const { checkData, recoverArchive } = await import('./doctor-data.ts');

@@ -1,0 +1,68 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { archiveFilesIn } from '../../../src/adapters/files/archive-files.ts';
+import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
+import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import { dataDir, makeFolder, runnel, stop } from '../../harness/cli/in-process.ts';
+
+beforeEach(makeFolder);
+afterEach(stop);
+
+/** Returns the path of a month's file with three lines, of which the first is damaged. */
+function damagedFolder(): string {
+  openDatabase({ path: join(dataDir, 'runnel.db') }).close();
+  const files = archiveFilesIn(dataDir);
+  for (const id of [1, 2, 3]) files.append('2026-03', `{"id":${id}}\n`);
+  const bytes = readFileSync(files.fileOf('2026-03'));
+  bytes[10]! |= 0b110;
+  writeFileSync(files.fileOf('2026-03'), bytes);
+  return files.fileOf('2026-03');
+}
+
+it('reports a damaged file beside a running node, and refuses to recover it', async () => {
+  const path = damagedFolder();
+  const before = readFileSync(path);
+  onTestFinished(lockDataFolder(dataDir).release);
+  const { status, stdout, stderr } = await runnel('doctor', '--data');
+  expect(status).toBe(1);
+  expect(stdout).toMatch(/^FAILED +archive +2026-03.jsonl.gz has a damaged part.* 2 intact lines.*--recover-archive/m);
+  expect(stderr).toMatch(/checking the database: \d+%\n[^]*checking the archive: \d+%\n/);
+  expect(await runnel('doctor', '--recover-archive')).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('`runnel stop`'),
+  });
+  expect([readdirSync(join(dataDir, 'archive')), readFileSync(path)]).toEqual([['2026-03.jsonl.gz'], before]);
+});
+
+it('recovers the lines after the damage, and then finds none', async () => {
+  const path = damagedFolder();
+  expect(await runnel('doctor', '--recover-archive')).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/^warning +archive .* 2 intact lines.* kept as 2026-03.jsonl.gz.damaged-1/),
+  });
+  expect(gunzipSync(readFileSync(path)).toString()).toBe('{"id":2}\n{"id":3}\n');
+  const { stdout } = await runnel('doctor', '--data', '--json');
+  expect(JSON.parse(stdout).checks).toEqual([
+    expect.objectContaining({ name: 'database' }),
+    { name: 'archive', status: 'ok', message: 'no damage in 1 file with 2 lines' },
+  ]);
+});
+
+it('continues after a file that cannot be read', async () => {
+  damagedFolder();
+  mkdirSync(join(dataDir, 'archive', '2026-01.jsonl.gz'));
+  expect((await runnel('doctor', '--data')).stdout).toMatch(
+    /2026-01.jsonl.gz cannot be read.*\n.*2026-03.jsonl.gz has/,
+  );
+});
+
+it('names a folder that is missing, and a node that is on another machine', async () => {
+  const missing = await runnel('--datadir', join(dataDir, 'typo'), 'doctor', '--recover-archive');
+  expect([missing.status, missing.stderr, readdirSync(dataDir)]).toEqual([1, expect.stringContaining('typo'), []]);
+  expect(await runnel('--host', 'node.invalid', 'doctor', '--data')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining("the node's own machine"),
+  });
+});
