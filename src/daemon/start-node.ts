@@ -47,6 +47,7 @@ import { dialableOf, discoveryOf } from './discovery.ts';
 import { ROW_CHECKS } from './doctor/row-checks.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
+import type { ReplicatedArchive } from './failover/replicated-archive.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
@@ -62,6 +63,7 @@ export interface Lent {
   readonly gate: Gate;
   readonly loaded: Awaited<ReturnType<typeof loadSigner>>;
   readonly events: EventHub;
+  readonly archive: ReplicatedArchive;
 }
 
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
@@ -187,7 +189,8 @@ async function startWith(
         isUnlisted: lightning.unlisted,
       },
       backupFile: backupFileIn(config.dataDir),
-      archiveFiles: archiveFilesIn(config.dataDir),
+      archiveFiles: lent?.archive.files ?? archiveFilesIn(config.dataDir),
+      replicateArchive: lent && ((month, text) => lent.archive.replicate(month, text)),
       recovery: {
         ...(backup !== undefined && { backup }),
         ...(files.rescanFrom !== undefined && { scanFromHeight: files.rescanFrom }),

@@ -3,6 +3,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { detach, moveFromLog, moveToLog } from '../../src/features/failover/move.ts';
 import { WorkingCopy } from '../../src/features/failover/working-copy.ts';
+import { archiveBefore } from '../../src/features/history/archiver.ts';
+import { Outbox } from '../../src/features/history/outbox.ts';
+import { MemoryArchive } from '../harness/books/archive.ts';
 import { LEASE_MS, Machines, type Machine } from '../harness/failover/machines.ts';
 
 const { signal } = new AbortController();
@@ -170,5 +173,30 @@ describe('a standby that could not run the node', { timeout: 120_000 }, () => {
     const [leader] = await start('earlier', 1);
     await site.log.report({ id: '0123456789abcdef', name: 'earlier', position: site.log.head!.tip.position });
     await expect(handOver(leader)).rejects.toThrow('no standby is ready');
+  });
+});
+
+describe('a leader that loses its disk while it archives', { timeout: 120_000 }, () => {
+  it('leaves the deleted records to its successor, which replicates them', async () => {
+    const replica = new MemoryArchive();
+    site = await Machines.create('archive', 2, (made) => {
+      made.optionsOf = () => ({ replicateArchive: (month, text) => replica.append(month, text) });
+    });
+    site.startTraffic();
+    await site.paymentsGoOn(4);
+    expect(await site.faults()).toEqual([]);
+    const first = site.leader!;
+    const own = new MemoryArchive();
+    // The upload of the invoices never ends, while the log carries their deletion to the standby.
+    const upload = (_: string, text: string) =>
+      text.includes('"type":"invoice"') ? new Promise<void>(() => {}) : undefined;
+    void archiveBefore(first.program.node, own, site.mesh.clock.now(), upload);
+    await site.mesh.until('the invoices are archived', () => own.of('invoice').length > 0);
+    await site.mesh.runFor(1_000);
+    first.kill({ losesDisk: true });
+    const second = await site.untilLeader(first);
+    expect(await site.mesh.outcome(second.api.invoices({ status: 'paid' }))).toMatchObject({ total: 0 });
+    await site.mesh.runFor(15_000);
+    expect([replica.of('invoice'), new Outbox(second.program.database).isEmpty]).toEqual([own.of('invoice'), true]);
   });
 });

@@ -17,7 +17,7 @@ import { codeOf, PostgresConnection } from './connection.ts';
 import { unsafeReason } from './server-safety.ts';
 
 /** Statements that move megabytes may take this long. Others may take as long as the lease. */
-const BULK_TIMEOUT_MS = 30_000;
+export const BULK_TIMEOUT_MS = 30_000;
 const MAX_READ_BYTES = 4 * 1_024 * 1_024;
 const UNDEFINED_TABLE = '42P01';
 
@@ -26,7 +26,7 @@ const UNDEFINED_TABLE = '42P01';
  * writes would pile up behind it without the timeout. And a server's setting must not hide the warning of a cancelled
  * wait. Both settings end with the statement.
  */
-const CAREFULLY = `set_config('lock_timeout', '500', true) || set_config('client_min_messages', 'warning', true) <> ''`;
+export const CAREFULLY = `set_config('lock_timeout', '500', true) || set_config('client_min_messages', 'warning', true) <> ''`;
 /** A promotion begins a new timeline, and a restored dump has new tables. */
 const HISTORY = `CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END
   || ' ' || to_regclass('runnel_heads')::oid`;
@@ -285,7 +285,7 @@ export class PostgresLog implements LogStore {
   }
 }
 
-function unlessEmpty(error: unknown): undefined {
+export function unlessEmpty(error: unknown): undefined {
   if (error instanceof LogError && codeOf(error.cause) === UNDEFINED_TABLE) return undefined;
   throw error;
 }

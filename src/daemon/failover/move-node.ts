@@ -17,6 +17,7 @@ import { giveUpOwnStorage } from '../own-storage.ts';
 import { openHost, type OpenHost } from './open-host.ts';
 
 const ignore = (): void => {};
+const never = new AbortController().signal;
 
 /** Returns where the log is, and the size of its first snapshot unless the folder was a copy of the log already. */
 export function moveToPostgres(
@@ -33,7 +34,9 @@ export function moveToPostgres(
           `${config.dataDir} has no database: to run a standby, just start it; to restore from the seed, first start ` +
             'without postgres.url',
         );
-      return { place: host.store.place, bytes: await moveToLog(host, database, options) };
+      const bytes = await moveToLog(host, database, options);
+      await host.archive.sync(never);
+      return { place: host.store.place, bytes };
     },
     () => giveUpOwnStorage(config),
   );
@@ -49,7 +52,7 @@ export function moveToSqlite(config: Config, force: boolean, onProgress: Progres
     if (copy !== undefined && force) detach(copy, true);
     else if (config.postgres.url === undefined)
       throw new ConfigError(['postgres.url is not set: set it, or use --force if the log is lost']);
-    return force || moveFromLog(host, onProgress);
+    return force || moveFromLog(host, onProgress, () => host.archive.sync(never));
   });
 }
 

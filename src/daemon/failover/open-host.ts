@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { hexOf } from '../../../protocols/hex.ts';
+import { archiveFilesIn } from '../../adapters/files/archive-files.ts';
 import { BACKUP_FILE, backupFileIn } from '../../adapters/files/backup-file.ts';
+import { PostgresArchive } from '../../adapters/postgres/postgres-archive.ts';
 import { PostgresLog } from '../../adapters/postgres/postgres-log.ts';
 import { pooledRandomBytes } from '../../adapters/process/random.ts';
 import { CopyFile } from '../../adapters/sqlite/copy-file.ts';
@@ -12,10 +14,12 @@ import { systemClock } from '../../common/runtime/clock.ts';
 import type { Host } from '../../features/failover/host.ts';
 import type { Config } from '../config/config.ts';
 import { DATABASE_FILE, PAGE_BYTES } from '../data-files.ts';
+import { ReplicatedArchive } from './replicated-archive.ts';
 
 export interface OpenHost extends Host {
   readonly store: PostgresLog;
   readonly folder: CopyFile;
+  readonly archive: ReplicatedArchive;
   close(): void;
 }
 
@@ -26,7 +30,8 @@ export const openLog = ({ postgres }: Config, node: string): PostgresLog =>
 export function openHost(config: Config, signer: Signer, logger: Host['logger'], { isDaemon = false } = {}): OpenHost {
   const { name = hostname(), leaseSeconds } = config.postgres;
   // The name does not tell PostgreSQL which node this is. Test networks share their keys, but not their logs.
-  const store = openLog(config, `${config.network}-${hexOf(signer.log.fingerprint)}`);
+  const node = `${config.network}-${hexOf(signer.log.fingerprint)}`;
+  const store = openLog(config, node);
   const onReplace = (): void => {
     // The backup may name a channel that the log never got, and a node does not start beside such a one.
     if (existsSync(join(config.dataDir, BACKUP_FILE))) backupFileIn(config.dataDir).setAside();
@@ -38,17 +43,18 @@ export function openHost(config: Config, signer: Signer, logger: Host['logger'],
     threads: isDaemon ? new TableThreads({ path, pageBytes: PAGE_BYTES }) : undefined,
     onDamage: (message) => logger.error({ alarm: 'storage_damaged' }, message),
   });
+  const common = { logger, cipher: signer.log, randomBytes: pooledRandomBytes(), clock: systemClock };
+  const archiveStore = new PostgresArchive({ ...config.postgres, url: config.postgres.url ?? '', node });
   return {
+    ...common,
     name,
     store,
     folder,
-    logger,
-    cipher: signer.log,
-    randomBytes: pooledRandomBytes(),
-    clock: systemClock,
+    archive: new ReplicatedArchive(archiveFilesIn(config.dataDir), archiveStore, common),
     leaseMs: leaseSeconds * 1_000,
     close() {
       store.close();
+      archiveStore.close();
       folder.close();
     },
   };

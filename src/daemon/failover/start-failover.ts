@@ -78,7 +78,7 @@ export async function startFailover(
 
   async function runNode({ database, gate, signal: over }: Lead): Promise<void> {
     // The log holds the past of the seed, so its words ask for no search of the chain.
-    const lent = { database, gate, events, loaded: { ...loaded, origin: 'found' as const } };
+    const lent = { database, gate, events, archive: host.archive, loaded: { ...loaded, origin: 'found' as const } };
     const isOver = new Promise<void>((resolve) => over.addEventListener('abort', () => resolve()));
     let node: RunningNode | undefined;
     try {
@@ -100,7 +100,15 @@ export async function startFailover(
 
   const failover: Failover = new Failover(host, runNode, fitnessOf(config, host.clock));
   const front = new Front({ config, failover, host, events, signer: loaded.signer, stopping: stopping.signal });
-  const running = failover.run(stopping.signal, () => front.update()).finally(release);
+  const syncing = host.archive.run(stopping.signal);
+  const running = failover
+    .run(stopping.signal, () => front.update())
+    .finally(async () => {
+      // The archive may be written only while the folder is locked.
+      stopping.abort();
+      await syncing;
+      release();
+    });
   const failed = running.then(() => new Promise<never>(() => {}));
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});

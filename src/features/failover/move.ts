@@ -69,8 +69,15 @@ export async function moveToLog(
   return snapshot.bytes;
 }
 
-/** Brings the folder up to the log, and ends the log, so that no standby takes over. Returns whether it may be old. */
-export async function moveFromLog(host: Host, onProgress?: Progress): Promise<boolean> {
+/**
+ * Brings the folder up to the log, and ends the log, so that no standby takes over. Returns whether it may be old.
+ * `beforeEnd` runs when the folder is up to date. If it fails, the log stays in use.
+ */
+export async function moveFromLog(
+  host: Host,
+  onProgress?: Progress,
+  beforeEnd?: () => Promise<void>,
+): Promise<boolean> {
   const { store, clock, leaseMs, randomBytes, name } = host;
   const follower = new Follower(host, onProgress);
   const { head: seen, history } = await lookIfSafe(host);
@@ -90,6 +97,7 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
   while (standing === 'behind') standing = await follower.step(seen, never);
   follower.stop();
   if (standing !== 'level') throw conflict(standing.refusal);
+  await beforeEnd?.();
   const copy = follower.copy as WorkingCopy;
   const isDoubted = seen.isDoubted || !copy.isWriter(seen.writer) || !copy.hasLedIn(history);
   const writer = hexOf(randomBytes(16));

@@ -20,7 +20,7 @@ export interface Secrets {
   readonly randomBytes: RandomBytes;
 }
 
-const NONCE_BYTES = 24;
+export const NONCE_BYTES = 24;
 export const HASH_BYTES = 16;
 
 const encoder = new TextEncoder();

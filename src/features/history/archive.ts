@@ -37,11 +37,12 @@ export const lineOf = (head: Omit<Line, 'data'>, schema: z.ZodType, view: unknow
   ...head,
 });
 
-export function writeLines(files: ArchiveFiles, lines: readonly Line[]): void {
+/** Returns the text of the lines for each month. */
+export function textsByMonth(lines: readonly Line[]): ReadonlyMap<string, string> {
   const months = new Map<string, string>();
   for (const { type, id, timeMs, data } of lines) {
     const month = new Date(timeMs).toISOString().slice(0, 'YYYY-MM'.length);
     months.set(month, `${months.get(month) ?? ''}${JSON.stringify({ type, id, data })}\n`);
   }
-  for (const [month, text] of months) files.append(month, text);
+  return months;
 }

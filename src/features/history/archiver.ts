@@ -9,25 +9,37 @@ import { entryViews, readBooks } from '../accounting/api.ts';
 import { ArchivedSums } from '../accounting/archived-sums.ts';
 import { bookEntry } from '../accounting/contract.ts';
 import { htlcsSince } from '../accounting/shares.ts';
-import { lineOf, writeLines, type ArchiveFiles, type Portion } from './archive.ts';
+import { lineOf, textsByMonth, type ArchiveFiles, type Portion } from './archive.ts';
 import { eventPortions, oldestSubjectMs } from './events.ts';
+import { Outbox, type StoreLines } from './outbox.ts';
 import { forwardPortions, invoicePortions, paymentPortions, salePortions } from './records.ts';
 
 /** Payments have the node to themselves for this long between two portions. */
 const PAUSE_MS = 20;
 
-/** Archives what ended before a time. Returns the number of lines that it has written. */
-export async function archiveBefore(node: Node, files: ArchiveFiles, cutMs: number): Promise<number> {
+/** Archives what ended before a time, also with `replicate` if given. Returns the number of lines that it has written. */
+export async function archiveBefore(
+  node: Node,
+  files: ArchiveFiles,
+  cutMs: number,
+  replicate?: StoreLines,
+): Promise<number> {
   const { database } = node.options;
+  const outbox = new Outbox(database);
   let written = 0;
   async function pause(): Promise<void> {
     await node.tasks.sleep(PAUSE_MS);
     node.tasks.signal.throwIfAborted();
   }
-  function move({ lines, commit }: Portion): Promise<void> {
+  async function move({ lines, commit }: Portion): Promise<void> {
     node.tasks.signal.throwIfAborted();
-    writeLines(files, lines);
-    database.transaction(commit);
+    const texts = textsByMonth(lines);
+    for (const [month, text] of texts) files.append(month, text);
+    database.transaction(() => {
+      if (replicate !== undefined) for (const [month, text] of texts) outbox.add(month, text);
+      commit();
+    });
+    if (replicate !== undefined) await outbox.drain(replicate, node.tasks.signal);
     written += lines.length;
     return pause();
   }

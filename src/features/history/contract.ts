@@ -30,7 +30,7 @@ export const methods = {};
 export const alarms = {
   /** The node could not move old history to its archive. See [limiting history](../operating/history.md). */
   archive_failed:
-    'nothing is lost, and the node tries again every ten minutes: free some space on the disk, or make the folder `archive` in the data folder writable',
+    'nothing is lost, and the node tries again every ten minutes: free some space on the disk, or make the folder `archive` in the data folder writable; if the message names PostgreSQL, repair that server',
   /** A file of the archive was damaged, and the node has rebuilt it. See [a damaged file](../operating/history.md#a-damaged-file). */
   archive_repaired:
     'after a crash or a power failure nothing is lost; otherwise lines of the damaged part may be missing or altered: compare with a backup, and run `runnel doctor --data`',

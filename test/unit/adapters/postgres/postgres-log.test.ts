@@ -4,6 +4,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PostgresLog } from '../../../../src/adapters/postgres/postgres-log.ts';
 import { logStoreCompliance } from '../../../compliance/log-store.ts';
+import { replicatedArchiveCompliance } from '../../../compliance/replicated-archive.ts';
 import { MemoryLog } from '../../../harness/failover/memory-log.ts';
 import { hasPgBouncer, hasPostgres, PostgresServer, startPgBouncer } from '../../../harness/postgres/postgres.ts';
 
@@ -56,6 +57,8 @@ describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () =>
     for (const log of opened) log.close();
     await server?.remove();
   });
+
+  replicatedArchiveCompliance(() => server.createDatabase());
 
   describe('of a user who only owns the database', () => {
     let url: string;
