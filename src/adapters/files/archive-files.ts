@@ -78,7 +78,7 @@ export class ArchiveFolder implements ArchiveFiles {
     const repair = async (): Promise<void> => {
       // An earlier process may have stopped between its last addition and the check.
       if (isFirst) for (const month of this.months().slice(-1)) this.#unchecked.add(month);
-      for (const month of [...this.#unchecked]) {
+      for (const month of this.#unchecked) {
         const path = this.fileOf(month);
         if (existsSync(path) && (await checkArchiveFile(path, { signal })).damagedBytes > 0)
           onRepair(month, await recoverArchiveFile(path, { signal }));
