@@ -58,14 +58,15 @@ async function withProgress(
   { terminal, err }: Surroundings,
   check: (onProgress: (done: number, total: number) => void) => Promise<Finding[]>,
 ): Promise<DataCheck[]> {
-  let shown = { text: '', atMs: -Infinity };
+  let shown = { percent: -1, atMs: -Infinity };
   function onProgress(done: number, total: number): void {
-    const text = `checking the ${name}: ${Math.floor((100 * done) / Math.max(1, total))}%`;
-    if (text === shown.text) return;
+    const percent = Math.floor((100 * done) / Math.max(1, total));
+    if (percent <= shown.percent) return;
+    const text = `checking the ${name}: ${percent}%`;
     if (terminal !== undefined) terminal.write(`\r\u001b[K${text}`);
     else if (performance.now() - shown.atMs >= PROGRESS_LINE_MS) err(`${text}\n`);
     else return;
-    shown = { text, atMs: performance.now() };
+    shown = { percent, atMs: performance.now() };
   }
   try {
     return (await check(onProgress)).map((finding) => ({ name, ...finding }));

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { archiveFilesIn } from '../../adapters/files/archive-files.ts';
-import { checkArchiveFile, recoverArchiveFile } from '../../adapters/files/archive-recovery.ts';
+import { checkArchiveFile, recoverArchiveFile, type Reading } from '../../adapters/files/archive-recovery.ts';
 import { counted } from '../../common/text.ts';
 import { failed, ok, skipped, warning, type Finding } from './finding.ts';
 
@@ -35,13 +35,17 @@ export async function checkArchive(
   let [doneBytes, numLines] = [0, 0];
   for (const { name, size } of files) {
     const path = join(folder.path, name);
-    const reading = { onProgress: (position: number) => onProgress(doneBytes + Math.min(position, size), totalBytes) };
+    // A recovery reads the file a second time.
+    const passes = recover ? 2 : 1;
+    const reading = (pass: number): Reading => ({
+      onProgress: (position) => onProgress(doneBytes + (pass * size + Math.min(position, size)) / passes, totalBytes),
+    });
     try {
-      const check = await checkArchiveFile(path, reading);
+      const check = await checkArchiveFile(path, reading(0));
       numLines += check.numLines;
       if (check.damagedBytes > 0 && recover) {
         findings.push(
-          await recoverArchiveFile(path, reading).then(
+          await recoverArchiveFile(path, reading(1)).then(
             (message) => warning(message, AFTER_RECOVERY),
             (error: Error) => failed(`${name} cannot be recovered: ${error.message}`, CANNOT_RECOVER),
           ),

@@ -66,6 +66,16 @@ describe('an addition', () => {
   });
 });
 
+it('a check does not report an addition that is still being written', async () => {
+  const { path, add } = folder();
+  add('first\n');
+  const member = gzipSync('second\n');
+  appendFileSync(path, member.subarray(0, 15));
+  const rest = [member.subarray(15)];
+  const onProgress = () => rest.splice(0).forEach((bytes) => appendFileSync(path, bytes));
+  expect(await checkArchiveFile(path, { onProgress })).toMatchObject({ numLines: 1, damagedBytes: 0 });
+});
+
 describe('a repair', () => {
   it('checks the newest file after a restart, and never overwrites an earlier original', async () => {
     const { dataDir, path, add, text, repair } = folder();
