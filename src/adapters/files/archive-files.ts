@@ -15,12 +15,10 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import type { ArchiveFiles } from '../../features/history/archive.ts';
+import { MONTH, type ArchiveFiles } from '../../features/history/archive.ts';
 import { ARCHIVE_SUFFIX, checkArchiveFile, recoverArchiveFile, requireSpace } from './archive-recovery.ts';
 import { syncFolder } from './files.ts';
 import { EMPTY_MEMBER } from './gzip-file.ts';
-
-const MONTH = /^\d{4}-\d\d$/;
 
 export const archiveFilesIn = (dataDir: string): ArchiveFolder => new ArchiveFolder(join(dataDir, 'archive'));
 

@@ -2,6 +2,8 @@
 import type { z } from 'zod';
 import { outputJson } from '../../api/output-json.ts';
 
+export const MONTH = /^\d{4}-\d\d$/;
+
 export interface ArchiveFiles {
   /** Adds text to the file of a month, such as `2026-03`. Once this returns, the text is on the disk. */
   append(month: string, text: string): void;

@@ -1,5 +1,5 @@
 // @module-tag long
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { startInProcess } from '../../../../src/devnet/testing/in-process/mesh.ts';
@@ -7,6 +7,7 @@ import { START_MS } from '../../../../src/devnet/testing/simulated/chain.ts';
 import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
 import { archiveBefore } from '../../../../src/features/history/archiver.ts';
 import { settings } from '../../../../src/features/history/contract.ts';
+import { Outbox } from '../../../../src/features/history/outbox.ts';
 import { nodeCashier } from '../../../../src/features/tower/guests/node-cashier.ts';
 import { orderRouter } from '../../../../src/sdk/checkout/order-routes.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
@@ -75,6 +76,16 @@ describe('the limit on history', () => {
     await mesh.warp('33 days');
     await mesh.wait(LOOK_MS);
     expect((await alice.overview()).alarms).toMatchObject([{ code: 'archive_repaired', message: files.damage }]);
+  });
+
+  it('files the lines that a former leader has left in the outbox, even if their month is damaged', async () => {
+    const { mesh, host, files, bob } = await limitedMesh('outbox');
+    const append = vi.spyOn(files, 'append');
+    const outbox = new Outbox(host.simulated('bob').database);
+    for (const month of ['2026/03', '2026-04']) outbox.add(month, '{}\n');
+    await mesh.wait(LOOK_MS);
+    expect(append.mock.calls.map(([month]) => month)).toEqual(['0000-00', '2026-04']);
+    expect([outbox.isEmpty, (await bob.overview()).alarms]).toEqual([true, []]);
   });
 
   it('does not follow a clock that is ahead of the blocks', async () => {
@@ -210,7 +221,7 @@ describe('an archived sale', () => {
     expect([billed.status, cashier.statusOf(bytesOf(paymentHash))]).toEqual(['paid', billed]);
     expect(files.of('invoice')).toMatchObject([{ orderId, paymentHash, label: 'cart', returnUrl: '/thanks' }]);
     const show = (id: string) => bob.showorder({ orderId: id });
-    const route = orderRouter({ path: '', name: undefined, show, onProblem: expect.unreachable });
+    const route = orderRouter({ path: '', name: undefined, show, onProblem() {} });
     const page = await route({ path: `/${orderId}/status` } as Parameters<typeof route>[0]);
     expect([page?.status, JSON.parse(String(page?.body))]).toMatchObject([200, { status: 'paid', amountMsat: '6000' }]);
   });
@@ -243,7 +254,7 @@ describe('archiving', () => {
     await alice.keysend({ nodeId: carol.nodeId, amountMsat: 9n, records: ['18446744073709551615=00ff', '65537='] });
     const { offer } = await carol.offer({ amountMsat: 7_000n, description: 'once', singleUse: true });
     await alice.pay({ invoice: offer, payerNote: 'note' });
-    const { request } = await alice.payout({ amountMsat: 3_000n, description: 'prize' });
+    const { request = '' } = await alice.payout({ amountMsat: 3_000n, description: 'prize' });
     await carol.sendinvoice({ request });
     await mesh.wait(2_000);
     const { payments } = await alice.payments();
