@@ -1,3 +1,4 @@
+/** Runs a verb against a node and prints the answer. */
 import { z } from 'zod';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
@@ -13,7 +14,6 @@ import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress } from './follow.ts';
 import type { Surroundings } from './main.ts';
 import { feeShare } from './render/wallet.ts';
-/** Runs a verb against a node and prints the answer. */
 import { warningOfSkippedRows } from './skipped-rows.ts';
 import { spendingOnce } from './spend-once.ts';
 import { commandOf, render } from './topics.ts';

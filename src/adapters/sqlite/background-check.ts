@@ -1,8 +1,3 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { deserialize, serialize } from 'node:v8';
-import { systemClock, type Clock } from '../../common/runtime/clock.ts';
-import { Tasks } from '../../common/runtime/tasks.ts';
-import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 /**
  * Checks a large database for damage. The check reads every row, and verifies that the row appears in the indexes of
  * its table.
@@ -11,6 +6,11 @@ import { StorageError, type Database, type SqlValue } from '../../common/storage
  * - They hold one read transaction open for minutes, during which the write-ahead log keeps growing.
  * - They would have to start over whenever the node restarts.
  */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { deserialize, serialize } from 'node:v8';
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
+import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { type AnyRowReader } from '../../common/storage/row-reader.ts';
 import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 

@@ -1,8 +1,8 @@
+/** Describes the events about money that the node keeps, and the method that reads them. */
 import { z } from 'zod';
 import { channelId, count, integer, msat, nodeId, outpoint, sat, txid } from '../fields.ts';
 import { method } from '../method.ts';
 import { exampleInvoice, invoice } from './invoices.ts';
-/** Describes the events about money that the node keeps, and the method that reads them. */
 import { skippedRows } from './lists.ts';
 import { payment } from './payments.ts';
 import { transaction } from './wallet.ts';

@@ -1,10 +1,10 @@
+/** Shows the nodes and channels of the network, as learned from gossip. */
 import { z } from 'zod';
 import { hex, nodeId, nodeRef, sat, shortChannelId, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { policy } from './channel-types.ts';
 import { ALICE, BOB, SCID } from './examples.ts';
-/** Shows the nodes and channels of the network, as learned from gossip. */
 import { skippedRows } from './lists.ts';
 
 const announcedPolicy = policy.extend(withIso({ updatedAt: unixSeconds })).meta({ id: 'AnnouncedPolicy' });

@@ -1,9 +1,9 @@
+/** Gives a node's operator an overview. */
 import { z } from 'zod';
 import { blockHeight, channelId, count, msat, nodeId, sat, shortChannelId } from '../fields.ts';
 import { method } from '../method.ts';
 import { channelState, connectionState } from './channel-state.ts';
 import { ALICE, BOB, CHANNEL, SCID } from './examples.ts';
-/** Gives a node's operator an overview. */
 import { skippedRows } from './lists.ts';
 import { chainBackend } from './node.ts';
 import { alarm } from './pending-types.ts';

@@ -1,9 +1,9 @@
+/** Methods that list peers, connect to them and disconnect from them. */
 import { z } from 'zod';
 import { count, hex, nodeId, nodeRef, peerAddress, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { BOB } from './examples.ts';
-/** Methods that list peers, connect to them and disconnect from them. */
 import { skippedRows } from './lists.ts';
 
 const peer = z

@@ -1,9 +1,9 @@
+/** Lists channels that open, close or have failed, with the outputs that they left on chain. */
 import { z } from 'zod';
 import { blockHeight, channelId, nodeId, shortChannelId } from '../fields.ts';
 import { method } from '../method.ts';
 import { pendingSplice } from './channel-types.ts';
 import { BOB, CHANNEL, FUNDING_TXID, HASH, SCID, SECRET } from './examples.ts';
-/** Lists channels that open, close or have failed, with the outputs that they left on chain. */
 import { skippedRows } from './lists.ts';
 import {
   alarm,

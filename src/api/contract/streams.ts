@@ -1,3 +1,4 @@
+/** Methods for stream channels: one-way channels in which each payment is one signature. */
 import { z } from 'zod';
 import { MAX_STREAM_TEXT_BYTES } from '../../../protocols/stream/text-limit.ts';
 import {
@@ -18,7 +19,6 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method, methodForPrograms } from '../method.ts';
 import { BOB, FUNDING_TXID, OUTPOINT } from './examples.ts';
-/** Methods for stream channels: one-way channels in which each payment is one signature. */
 import { skippedRows } from './lists.ts';
 import { dayLimits } from './purchase-terms.ts';
 import { shop } from './purchases.ts';

@@ -1,9 +1,9 @@
+/** Methods that tip several payees at once, as podcast players do. */
 import { z } from 'zod';
 import { count, msat, nodeId, nodeRef, u32, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB } from './examples.ts';
-/** Methods that tip several payees at once, as podcast players do. */
 import { skippedRows } from './lists.ts';
 
 const text = (max: number, description: string) =>

@@ -1,10 +1,10 @@
+/** Methods that make, list and revoke restricted tokens. */
 import { z } from 'zod';
 import { periodsMs, type Period } from '../../lightning/payments/budgets/budget.ts';
 import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { rights } from '../rights.ts';
-/** Methods that make, list and revoke restricted tokens. */
 import { skippedRows } from './lists.ts';
 import { topic } from './mail-fields.ts';
 

@@ -1,9 +1,9 @@
+/** Methods by which a node uses watchtowers. `tower.ts` has those of a tower itself. */
 import { z } from 'zod';
 import { blockHeight, count, sat, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { BOB } from './examples.ts';
-/** Methods by which a node uses watchtowers. `tower.ts` has those of a tower itself. */
 import { skippedRows } from './lists.ts';
 
 /** The names `.` and `..` would change the path of a request. */

@@ -1,6 +1,6 @@
+/** Checksums of the rows on which funds depend. A CRC-32C detects damage, and also locates a single flipped bit. */
 import crc32c from 'crc-32/crc32c.js';
 import { decodeJson } from '../../../protocols/json.ts';
-/** Checksums of the rows on which funds depend. A CRC-32C detects damage, and also locates a single flipped bit. */
 import { Reader } from '../../../protocols/wire/reader.ts';
 import { InvalidValue, reportDamage, type RowId } from './damaged-rows.ts';
 import { type Database, type SqlValue } from './database.ts';

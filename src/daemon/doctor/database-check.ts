@@ -1,3 +1,4 @@
+/** Checks a data folder's whole database for `runnel doctor --data`. It only reads, so the node may be running. */
 import { join, resolve } from 'node:path';
 import { checkTables } from '../../adapters/sqlite/background-check.ts';
 import { ConnectedDatabase } from '../../adapters/sqlite/connected-database.ts';
@@ -5,7 +6,6 @@ import { openCheckedFile } from '../../adapters/sqlite/database-file.ts';
 import { damageOf } from '../../adapters/sqlite/repair.ts';
 import { onDamagedRow, type DamagedRow } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
-/** Checks a data folder's whole database for `runnel doctor --data`. It only reads, so the node may be running. */
 import { isUpToDate } from '../../common/storage/migrations.ts';
 import { counted } from '../../common/text.ts';
 import { NODE_MIGRATIONS } from '../../features/all/node.ts';

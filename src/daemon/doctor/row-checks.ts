@@ -1,5 +1,5 @@
-import { decodeGossip } from '../../../protocols/gossip/gossip-message.ts';
 /** Lists the reader of every table whose rows can be checked without a running node. */
+import { decodeGossip } from '../../../protocols/gossip/gossip-message.ts';
 import { eventOf, readSnapshot } from '../../api/answers/events/feed-events.ts';
 import { feedTypes } from '../../api/contract/feed.ts';
 import { purchase } from '../../api/contract/purchases.ts';

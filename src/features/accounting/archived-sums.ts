@@ -1,5 +1,5 @@
-import type { Msat } from '../../../protocols/units.ts';
 /** Keeps the sums that the books have in place of the entries of archived payments, receipts and forwards. */
+import type { Msat } from '../../../protocols/units.ts';
 import { ColumnsChecksum } from '../../common/storage/checksum.ts';
 import { reportDamage } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';

@@ -1,3 +1,4 @@
+/** Books what the chain did with a channel's money, from the transaction that closed it to the last sweep. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
@@ -18,7 +19,6 @@ import {
 } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
-/** Books what the chain did with a channel's money, from the transaction that closed it to the last sweep. */
 import { unexplainedOutputs } from '../../lightning/chain/unexplained-outputs.ts';
 import { untrackedCpfpOf } from '../../lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';

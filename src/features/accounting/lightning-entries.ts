@@ -1,3 +1,4 @@
+/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
@@ -5,7 +6,6 @@ import type { Database } from '../../common/storage/database.ts';
 import { checkColumns, isNodeId } from '../../common/storage/row-reader.ts';
 import { PAID_PART, readRoute } from '../../lightning/payments/storage/compact-texts.ts';
 import { readPrice, readTakenParts } from '../../lightning/payments/storage/invoice-rows.ts';
-/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { readOutcome } from '../../lightning/payments/storage/payment-rows.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';

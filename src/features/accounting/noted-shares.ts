@@ -1,9 +1,9 @@
-import type { Msat } from '../../../protocols/units.ts';
-import type { Database } from '../../common/storage/database.ts';
 /**
  * Notes our shares of the channels once an hour, while they change and some journal is cut short. A balance that no
  * journal has any more is counted back from the next note, so it costs the payments of an hour and not all since then.
  */
+import type { Msat } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
 import { RowReader } from '../../common/storage/row-reader.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { bookedChannel, type BookedChannel } from './booked-channel.ts';

@@ -1,10 +1,3 @@
-import type { ChannelData } from '../../../machines/channel/data.ts';
-import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
-import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
-import { sumOf, type Msat } from '../../../protocols/units.ts';
-import { letOthersWork } from '../../common/runtime/other-work.ts';
-import { DamagedRowError, unlessDamaged } from '../../common/storage/damaged-rows.ts';
-import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 /**
  * Reads our share of each channel at a time off its journal, without a look at the entries of the books.
  *
@@ -13,6 +6,13 @@ import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
  *
  * A share leaves splices out. The journal has them from their lock, and the books from their block.
  */
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
+import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
+import { sumOf, type Msat } from '../../../protocols/units.ts';
+import { letOthersWork } from '../../common/runtime/other-work.ts';
+import { DamagedRowError, unlessDamaged } from '../../common/storage/damaged-rows.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { ReplayError } from '../../lightning/channels/journal-keys.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
 import { splicedMsat } from '../../lightning/channels/splicing/own-splices.ts';

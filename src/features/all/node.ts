@@ -1,3 +1,4 @@
+/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
 import type { NodeOptions as CoreOptions } from '../../api/core-parts.ts';
 import { joined, type All } from '../../common/joined.ts';
 import { atOnce, type Steps } from '../../common/runtime/slices.ts';
@@ -6,7 +7,6 @@ import type { AnyFeature } from '../../node/feature.ts';
 import { nodeApi as apiOf } from '../../node/node-api.ts';
 import { CORE_MIGRATIONS } from '../../node/node-migrations.ts';
 import { buildNode as buildWith, type Node as CoreNode } from '../../node/node.ts';
-/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
 import { withSkippedRows } from '../../node/skipped-rows.ts';
 import * as features from '../features.ts';
 import { contract, featureOptionsOf, featureSettings, type NodeApi } from './contract.ts';

@@ -1,7 +1,7 @@
+/** Methods that buy inbound liquidity from LSPs. */
 import { z } from 'zod';
 import { BOB, HASH, INVOICE } from '../../api/contract/examples.ts';
 import { keyFlag, spendingKey } from '../../api/contract/idempotency.ts';
-/** Methods that buy inbound liquidity from LSPs. */
 import { skippedRows } from '../../api/contract/lists.ts';
 import {
   blockHeight,

@@ -1,7 +1,7 @@
+/** Opens channels from an outside wallet by PSBT, and shows what goes to cold storage. */
 import { z } from 'zod';
 import { SIGNING_BLOCKS } from '../../../machines/batch/batch.ts';
 import { BOB, CHANNEL, FUNDING_TXID, OUTPOINT } from '../../api/contract/examples.ts';
-/** Opens channels from an outside wallet by PSBT, and shows what goes to cold storage. */
 import { skippedRows } from '../../api/contract/lists.ts';
 import { openingsMethods } from '../../api/contract/openings.ts';
 import {

@@ -1,8 +1,8 @@
-import { hexOf } from '../../../protocols/hex.ts';
 /**
  * Moves history to the archive. The books go first and the feed second, since both read the records that follow. Each
  * portion leaves a node whose books balance and whose feed can be read, so the work may end anywhere.
  */
+import { hexOf } from '../../../protocols/hex.ts';
 import { notingSkipped } from '../../common/storage/damaged-rows.ts';
 import type { Node } from '../../node/node.ts';
 import { entryViews, readBooks } from '../accounting/api.ts';

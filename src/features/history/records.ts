@@ -1,5 +1,3 @@
-/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
-import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { channelReader, forwardView } from '../../api/answers/payments/forwards-api.ts';
@@ -11,6 +9,8 @@ import { orderFields } from '../../api/contract/orders.ts';
 import { payment } from '../../api/contract/payments.ts';
 import { purchase, sale } from '../../api/contract/purchases.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
+/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
+import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import { substituteHashOf } from '../../lightning/payments/receiving/live-invoice.ts';
 import { Archived } from '../../lightning/payments/storage/archived.ts';
@@ -37,14 +37,16 @@ interface OldRow {
 
 type Ended<Row> = OldRow & Row & { readonly ended_ms: number };
 
-/**
- * Walks through a table in the order of time. `select` has the columns beyond those of every table, and ends within
- * its WHERE clause. `take` returns what becomes of one record.
- */
+interface Source<Row> {
+  /** Has the columns beyond those of every table, and ends within its WHERE clause. */
+  readonly select: string;
+  readonly idOf: (row: OldRow & Row) => RowId;
+}
+
+/** Walks through a table in the order of time. `take` returns what becomes of one record. */
 function* portionsOf<Row>(
   database: Database,
-  select: string,
-  idOf: (row: OldRow & Row) => RowId,
+  { select, idOf }: Source<Row>,
   { beforeMs, needed }: Limit,
   take: (row: Ended<Row>) => Portion | undefined,
 ): Generator<Portion> {
@@ -73,17 +75,20 @@ const headOf = (type: Line['type'], row: Ended<unknown>): Omit<Line, 'data'> => 
 });
 
 /** An invoice ends with its last refund. One that was canceled has no time for that, and ends at its expiry. */
-const INVOICES = `IIF(state IN ('paid', 'lost', 'expired', 'cancelled'), MAX(
+const INVOICES: Source<unknown> = {
+  select: `IIF(state IN ('paid', 'lost', 'expired', 'cancelled'), MAX(
     COALESCE(paid_ms, expires_ms, created_ms),
     (SELECT COALESCE(MAX(COALESCE(finished_ms, ${Number.MAX_SAFE_INTEGER})), 0) FROM payments
       WHERE refunded_invoice = invoices.payment_hash)), NULL) AS ended_ms
-  FROM invoices INDEXED BY invoices_by_time WHERE TRUE`;
+  FROM invoices INDEXED BY invoices_by_time WHERE TRUE`,
+  idOf: (row) => ['invoices', row.payment_hash],
+};
 
 const invoiceWithOrder = invoice.extend(orderFields).partial({ orderId: true });
 
 export function invoicePortions({ payments, orders, options: { database } }: Node, limit: Limit): Iterable<Portion> {
   const [store, archived] = [new InvoiceStore(database), new Archived(database)];
-  return portionsOf(database, INVOICES, (row) => ['invoices', row.payment_hash], limit, (row) => {
+  return portionsOf(database, INVOICES, limit, (row) => {
     const { payment_hash: hash } = row;
     const stored = store.get(hash);
     if (stored === undefined) return undefined;
@@ -117,15 +122,18 @@ export function invoicePortions({ payments, orders, options: { database } }: Nod
 }
 
 /** A refund stays as long as its invoice, which could otherwise be refunded again. */
-const PAYMENTS = `IIF(EXISTS (SELECT 1 FROM invoices i WHERE i.payment_hash = payments.refunded_invoice), NULL, finished_ms)
+const PAYMENTS: Source<{ charged_msat: Msat }> = {
+  select: `IIF(EXISTS (SELECT 1 FROM invoices i WHERE i.payment_hash = payments.refunded_invoice), NULL, finished_ms)
     AS ended_ms, charged_msat
-  FROM payments INDEXED BY payments_by_time WHERE purpose = 'payment'`;
+  FROM payments INDEXED BY payments_by_time WHERE purpose = 'payment'`,
+  idOf: (row) => ['payments', row.payment_hash],
+};
 
 /** The idempotency key of a payment stays, and leads to what remains of its hash. */
 export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
   const { database } = node.options;
   const [store, archived] = [new PaymentStore(database), new Archived(database)];
-  return portionsOf<{ charged_msat: Msat }>(database, PAYMENTS, (row) => ['payments', row.payment_hash], limit, (row) => {
+  return portionsOf(database, PAYMENTS, limit, (row) => {
     const { payment_hash: hash } = row;
     const bought = purchaseOf(node, row);
     if (bought === 'has credit') return undefined;
@@ -178,13 +186,16 @@ function appMetadata(database: Database, type: 'incoming' | 'outgoing', row: End
 }
 
 /** A lost forward stays. It takes a force close, and the node shows the sum of all. */
-const FORWARDS = `IIF(state = 'lost', NULL, finished_ms) AS ended_ms, incoming_channel, incoming_htlc_u64
-  FROM circuits INDEXED BY circuits_by_time WHERE TRUE`;
+const FORWARDS: Source<{ incoming_channel: number; incoming_htlc_u64: bigint }> = {
+  select: `IIF(state = 'lost', NULL, finished_ms) AS ended_ms, incoming_channel, incoming_htlc_u64
+  FROM circuits INDEXED BY circuits_by_time WHERE TRUE`,
+  idOf: (row) => ['circuits', row.incoming_channel, row.incoming_htlc_u64],
+};
 
 export function forwardPortions(node: Node, limit: Limit): Iterable<Portion> {
   const { database } = node.options;
   const [store, archived, channelAt] = [new CircuitStore(database), new Archived(database), channelReader(node)];
-  return portionsOf<{ incoming_channel: number; incoming_htlc_u64: bigint }>(database, FORWARDS, (row) => ['circuits', row.incoming_channel, row.incoming_htlc_u64], limit, (row) => {
+  return portionsOf(database, FORWARDS, limit, (row) => {
     const { incoming_channel: channelIndex, incoming_htlc_u64: id } = row;
     const stored = store.get(channelIndex, id);
     if (stored === undefined) return undefined;

@@ -1,7 +1,7 @@
+/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { z } from 'zod';
 import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
 import { ALICE, BOB } from '../../api/contract/examples.ts';
-/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { skippedRows } from '../../api/contract/lists.ts';
 import { messageNumber, topic } from '../../api/contract/mail-fields.ts';
 import { count, hex, integer, nodeId, payeeRule, unixSeconds } from '../../api/fields.ts';

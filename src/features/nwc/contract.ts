@@ -1,5 +1,5 @@
-import { z } from 'zod';
 /** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
+import { z } from 'zod';
 import { skippedRows } from '../../api/contract/lists.ts';
 import { period, token, tokenName } from '../../api/contract/tokens.ts';
 import { hash32, integer, sat } from '../../api/fields.ts';

@@ -1,3 +1,4 @@
+/** Answers the commands of NIP-47, "Commands". */
 import type { z } from 'zod';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
@@ -6,7 +7,6 @@ import { minOf } from '../../../protocols/units.ts';
 import { coreContract, type Input } from '../../api/contract.ts';
 import { isAllowed, rights, type Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
-/** Answers the commands of NIP-47, "Commands". */
 import { unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/receiving/invoice-maker.ts';
 import { NwcError } from './errors.ts';

@@ -1,6 +1,6 @@
+/** Methods by which the owner has the feed's events posted to a URL. */
 import { z } from 'zod';
 import { chosenTypes, EXAMPLE_EVENT_ID, feedType } from '../../api/contract/feed.ts';
-/** Methods by which the owner has the feed's events posted to a URL. */
 import { skippedRows } from '../../api/contract/lists.ts';
 import { count, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';

@@ -1,3 +1,15 @@
+/**
+ * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
+ * resolution as a whole.
+ *
+ * 1. The node's last processed block is written together with the last of that block's effects.
+ * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
+ * 3. A sweep is stored before it is broadcast.
+ * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
+ *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
+ * 5. A fault in one channel does not block the claims of other channels.
+ * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
+ */
 import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
@@ -25,18 +37,6 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
 import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.ts';
-/**
- * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
- * resolution as a whole.
- *
- * 1. The node's last processed block is written together with the last of that block's effects.
- * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
- * 3. A sweep is stored before it is broadcast.
- * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
- *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
- * 5. A fault in one channel does not block the claims of other channels.
- * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
- */
 import { unexplainedText } from './unexplained-outputs.ts';
 
 /**

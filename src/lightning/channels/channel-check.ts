@@ -1,3 +1,4 @@
+/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
@@ -7,7 +8,6 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
-/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import { checksumOf } from './channel-rows.ts';
 import { mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';

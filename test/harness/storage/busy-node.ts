@@ -1,3 +1,4 @@
+/** Gives bob a row in every table, by using all of his features, and starts any number of meshes from that state. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
 import { imageOf, restoreImage } from '../../../src/adapters/sqlite/database-image.ts';
@@ -17,7 +18,6 @@ import { defaultSelling } from '../../../src/features/selling/settings.ts';
 import '../../../src/features/nwc/service.ts';
 import { MemoryArchive } from '../books/archive.ts';
 import { descriptorOf, draftOf, outsideCoin } from '../cold/cold-wallet.ts';
-/** Gives bob a row in every table, by using all of his features, and starts any number of meshes from that state. */
 import { fake } from '../fakes.ts';
 import { ORDER } from '../liquidity/market.ts';
 

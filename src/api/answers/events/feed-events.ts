@@ -1,3 +1,4 @@
+/** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
 import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
@@ -15,7 +16,6 @@ import {
 import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
 import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
 import type { Order } from '../../../lightning/payments/receiving/orders.ts';
-/** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
 import { safeEncode } from '../../compiled.ts';
 import { feedEvent, type FeedEvent } from '../../contract/feed.ts';
 import type { ApiNode } from '../../core-parts.ts';

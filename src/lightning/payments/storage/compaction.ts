@@ -1,11 +1,11 @@
-import type { Logger } from '../../../common/logging.ts';
-import type { Tasks } from '../../../common/runtime/tasks.ts';
-import type { Database } from '../../../common/storage/database.ts';
 /**
  * Converts payments, invoices and forwards from the format of earlier versions to the compact format, and adds checksums
  * to past HTLCs. The conversion can run in the background, because the node reads both formats. Each batch is committed in the same transaction as
  * the progress marker.
  */
+import type { Logger } from '../../../common/logging.ts';
+import type { Tasks } from '../../../common/runtime/tasks.ts';
+import type { Database } from '../../../common/storage/database.ts';
 import { PastHtlcs } from '../../channels/past-htlcs.ts';
 import { CircuitStore } from './circuit-store.ts';
 import { InvoiceStore } from './invoice-store.ts';

@@ -1,7 +1,7 @@
+/** Decodes the rows of the tables `invoices` and `invoice_parts`. */
 import { equals } from 'uint8arrays';
 import { invoiceMachine, type InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
 import type { InvoicePart } from '../../../../machines/invoice/invoice.ts';
-/** Decodes the rows of the tables `invoices` and `invoice_parts`. */
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
