@@ -37,8 +37,6 @@ interface Progress {
   readonly table?: string;
   readonly after?: readonly SqlValue[];
   readonly endedAtMs?: number;
-  /** The number of rows that the last step has checked. */
-  readonly rows?: number;
 }
 
 /**
@@ -63,7 +61,8 @@ export function checkInBackground(
   async function check(): Promise<void> {
     if (Math.abs(clock.now() - (progress.endedAtMs ?? -Infinity)) < REST_MS || isSmall(database)) return;
     let [sliceAtMs, savedAtMs] = [performance.now(), clock.now()];
-    for (progress of checkTables(database, progress, found, { readers })) {
+    for (const { table, after } of checkTables(database, progress, found, { readers })) {
+      progress = { table, after };
       const tookMs = performance.now() - sliceAtMs;
       if (tookMs < SLICE_MS) continue;
       if (Math.abs(clock.now() - savedAtMs) >= SAVE_INTERVAL_MS) {
@@ -86,15 +85,15 @@ export function checkInBackground(
 }
 
 /**
- * Checks the tables for damage, resuming at the position `from`. This generator yields its current position every few
- * rows, and keeps no transaction open while it is suspended.
+ * Checks the tables for damage, resuming at the position `from`. This generator yields its position and the number of checked
+ * rows after each batch, and keeps no transaction open while it is suspended.
  */
 export function* checkTables(
   database: Database,
   from: Progress,
   found: (what: string) => void,
   { readers = [], withIndexes = true }: { readers?: readonly AnyRowReader[]; withIndexes?: boolean } = {},
-): Generator<Progress> {
+): Generator<Required<Pick<Progress, 'table' | 'after'>> & { readonly rows: number }> {
   const tables = namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY rowid");
   for (const table of tables.slice(Math.max(0, tables.indexOf(from.table ?? '')))) {
     let after = (table === from.table && from.after) || [];

@@ -106,7 +106,7 @@ export const sweepRows = new RowReader<SweepRow, Sweep>({
     const sql = 'SELECT outpoint, channel_index FROM sweep_inputs WHERE txid = ? ORDER BY position';
     const inputs = database.all<{ outpoint: string; channel_index: number }>(sql, row.txid);
     const spent = new Set(transaction.ins.map(({ hash, index }) => outpointKey({ txid: hash, outputIndex: index })));
-    if (inputs.length === 0 || inputs.some(({ outpoint }) => !spent.has(outpoint)))
+    if (inputs.some(({ outpoint }) => !spent.has(outpoint)))
       throw new InvalidValue('its inputs do not match its transaction');
     for (const input of inputs) checkColumns(input);
     return {

@@ -63,7 +63,7 @@ export function findingsOf(database: Database, onProgress: OnProgress): Finding[
   const total = countRows(database);
   let done = 0;
   try {
-    for (const { rows = 0 } of checkTables(database, {}, () => {}, { readers: ROW_CHECKS, withIndexes: false }))
+    for (const { rows } of checkTables(database, {}, () => {}, { readers: ROW_CHECKS, withIndexes: false }))
       onProgress(Math.min((done += rows), total), total);
   } finally {
     stop();

@@ -74,7 +74,7 @@ export const deliveryRows = new RowReader<
   table: 'webhook_deliveries',
   key: ['webhook_id', 'position'],
   columns: 'rowid AS position, webhook_id, event_id * 1.0 AS eventId, message_id AS messageId, body, failures',
-  formats: { messageId: (id: string) => /^msg_\w+$/.test(id), body: (body: string) => parseJson(body) !== undefined },
+  formats: { messageId: (id: string) => /^\w+$/.test(id), body: (body: string) => parseJson(body) !== undefined },
   decode: ({ eventId, messageId, body, failures }) => ({ eventId, messageId, body, failures }),
 });
 

@@ -47,6 +47,7 @@ export class BusyMesh {
       cold: { descriptor: descriptorOf('wpkh'), gapLimit: 2, firstIndex: 0 },
       journalLimits: { checkpointEntries: 40, keepEntries: 40 },
       nostr: { clock: mesh.clock, defaultRelays: async () => [], open: () => ({ send() {}, close() {} }) },
+      archiveFiles: new MemoryArchive(),
       sendWebhook: async (_target, { body }) => {
         if (this.isReceiverDown) return { error: 'the receiver is down' };
         this.posted.push(body);
@@ -294,6 +295,8 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO invoice_channels SELECT 0, created_ms, payment_hash FROM invoices WHERE state = 'paid' LIMIT 1;
     INSERT INTO success_actions SELECT 1, payment_hash, '{"tag":"message","message":"thanks"}' ${paid};
     INSERT INTO payment_alternatives SELECT payment_hash, payment_hash ${paid};
+    INSERT INTO archived_orders SELECT substr(payment_hash, 1, 16), payment_hash ${paid};
+    INSERT INTO archive_outbox VALUES (1, '2023-11', '{"type":"entry","id":"1.0","data":{}}' || char(10));
     INSERT INTO contributions VALUES ('any', 0, ${nowMs});
     INSERT INTO held_states SELECT channel_index, 9000, commitment_number, txid, output_index, amount_sat, feerate_per_kw,
       checksum FROM revoked_states LIMIT 1;

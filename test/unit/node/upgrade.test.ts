@@ -26,7 +26,7 @@ it('finds the channels of invoices that an earlier version received', async () =
     "INSERT INTO channels (channel_index, peer, row, ended) VALUES (7, x'', '', 1)", // its row is not read here
   );
   for (const hash of [paid, failed]) {
-    database.run("INSERT INTO past_htlcs VALUES (7, 0, 'received', 1000000, ?, 100, 1, 2)", hash);
+    database.run("INSERT INTO past_htlcs VALUES (7, 0, 'received', 1000000, ?, 100, 1, 2, NULL)", hash);
   }
   const { payments } = new LoneNode(database).node;
   expect(payments.listInvoices({ channelIndex: 7 }).invoices.map(({ paymentHash }) => paymentHash)).toEqual([paid]);

@@ -75,7 +75,7 @@ it('a node knows its state and the chain before it meets a peer, and tells its f
     features: { feature },
     tasks: { signal: new AbortController().signal },
     channels: channelsOf([]),
-    options: { database: { get: () => undefined } },
+    options: { database: { all: () => [] } },
     reserve: { update: done },
     fees: { update: done },
     dualFundingWatch: { watch: done },

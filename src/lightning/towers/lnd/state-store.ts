@@ -2,7 +2,7 @@ import type { RevokedState, StateAtStake } from '../../../../machines/tower/revo
 import type { Sat, Txid } from '../../../../protocols/units.ts';
 import { ColumnsChecksum } from '../../../common/storage/checksum.ts';
 import { type Database, type SqlParameter } from '../../../common/storage/database.ts';
-import { RowReader } from '../../../common/storage/row-reader.ts';
+import { isSigned, RowReader } from '../../../common/storage/row-reader.ts';
 import { lndTowerMigrations } from './schema.ts';
 
 /** The maximum number of rows changed per call, so that a large backlog cannot stall the node. */
@@ -41,7 +41,7 @@ const stateReader = (table: string, key: keyof StateRow): RowReader<StateRow, St
   new RowReader<StateRow, StateRow>({
     table,
     key: [key],
-    formats: CHECKSUM.formats,
+    formats: { ...CHECKSUM.formats, worth_sat: isSigned } as never,
     decode: (row, database) => CHECKSUM.verified(database, [table, row[key]], row),
   });
 

@@ -225,9 +225,9 @@ describe('an address', () => {
       isPaid: ({ index }: { index: number }) => index === 1 || index === 999,
       reusedIndex: () => reused,
       setReusedIndex: (_chain: number, index: number) => (reused = index),
-      scriptAt: () => PAYEE,
+      ensureWatched() {},
     };
-    const book = new AddressBook(fake(store), fake({}), networks.regtest, 20);
+    const book = new AddressBook(fake(store), fake({ publicKey: () => bytes(2, 33) }), networks.regtest, 20);
     expect(Array.from({ length: 6 }, () => book.next(1))).toMatchObject(
       [997, 998, 999, 0, 2, 3].map((index) => ({ index, isReused: true })),
     );
@@ -250,7 +250,7 @@ it.each([
   const transaction = transactionOf([outpoint(7)], scripts, 1_000n);
   const reports = new WalletReports(
     fake({
-      store: { unconfirmedRaw: () => (isClose ? [] : [transaction.toBuffer()]) },
+      store: { unconfirmedOwn: () => (isClose ? [] : [transaction]) },
       addresses: { pathOf: (script: Uint8Array) => (script[2] === 1 ? {} : undefined) },
       waitingClose: () => (isClose ? { transaction } : undefined),
     }),

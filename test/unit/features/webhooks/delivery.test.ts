@@ -13,6 +13,7 @@ import { silentLog as logger } from '../../../harness/node/node-parts.ts';
 
 const nothing = (): void => {};
 const idle = { handle: nothing, persist: nothing, reset: nothing };
+const [GOOD, BAD] = ['invoice.paid', 'payment.failed'];
 const OK = { status: 200 };
 const DOWN = { error: 'nothing listens' };
 const REJECTED = { status: 500, error: 'status 500' };
@@ -27,7 +28,7 @@ class Bench {
   static async create(): Promise<Bench> {
     const bench = new Bench();
     onTestFinished(() => bench.database.close());
-    await Promise.all([bench.node.webhooks.create('https://shop.example/secret', ['good', 'bad']), bench.pass(1)]);
+    await Promise.all([bench.node.webhooks.create('https://shop.example/secret', [GOOD, BAD]), bench.pass(1)]);
     return bench;
   }
 
@@ -66,7 +67,7 @@ class Bench {
       ...parts,
       store: new WebhookStore(database),
       randomBytes: (size) => new Uint8Array(size),
-      messageOf: ({ id, type }) => ({ messageId: String(id), body: `${type} at ${clock.now()}` }),
+      messageOf: ({ id, type }) => ({ messageId: String(id), body: `"${type} at ${clock.now()}"` }),
       send: async (_, { messageId: id, body }): Promise<AttemptResult> => {
         if (process.passes()) this.attempts.push({ id, body, atMs: clock.now() });
         return this.answer(body);
@@ -91,7 +92,7 @@ const gapsOf = ({ attempts }: Bench): number[] =>
 it('backs off to ten minutes, raises an alarm, and begins again after a start', async () => {
   const bench = await Bench.create();
   bench.answer = () => DOWN;
-  bench.add('good');
+  bench.add(GOOD);
   await bench.pass(599);
   expect(bench.node.alarms.list()).toEqual([]);
   await bench.pass(2);
@@ -111,9 +112,9 @@ it('backs off to ten minutes, raises an alarm, and begins again after a start', 
 
 it.each([REJECTED, DOWN])('later events pass 40 that always fail with "$error"', async (failure) => {
   const bench = await Bench.create();
-  bench.answer = (body) => (body.startsWith('bad') ? failure : OK);
-  bench.add('bad', 40);
-  bench.add('good', 40);
+  bench.answer = (body) => (body.includes(BAD) ? failure : OK);
+  bench.add(BAD, 40);
+  bench.add(GOOD, 40);
   await bench.pass(failure === REJECTED ? 6 : 32);
   expect(bench.status).toMatchObject({ delivered: 40, waiting: 40 });
 });
@@ -121,7 +122,7 @@ it.each([REJECTED, DOWN])('later events pass 40 that always fail with "$error"',
 it('a dead receiver gets few requests however many events wait, and all events when it is back', async () => {
   const bench = await Bench.create();
   bench.answer = () => DOWN;
-  bench.add('good', 2_000);
+  bench.add(GOOD, 2_000);
   await bench.pass(600);
   expect(bench.attempts.splice(0).length).toBeLessThanOrEqual(25 * 16);
   expect(bench.status.waiting).toBe(2_000);
@@ -133,7 +134,7 @@ it('a dead receiver gets few requests however many events wait, and all events w
 it('obeys Retry-After for up to ten minutes, unless the owner replays', async () => {
   const bench = await Bench.create();
   bench.answer = () => ({ status: 429, error: 'status 429', retryAfterMs: Infinity });
-  bench.add('good');
+  bench.add(GOOD);
   await bench.pass(700);
   await Promise.all([bench.node.webhooks.queueOf(bench.status).replay({}), bench.pass(1)]);
   expect(gapsOf(bench)).toEqual([600, 100]);
@@ -144,7 +145,7 @@ it.each(['kill', 'failed commit'])('delivers each event with one body after a %s
   for (let step = 1; step <= 6; step++) {
     if (fault === 'kill') bench.node.process.endAfter(step + 1);
     else bench.node.process.failCommit(step, 'storage_constraint');
-    bench.add('good', 2);
+    bench.add(GOOD, 2);
     await bench.pass(5);
     if (fault === 'kill') bench.restart();
     await bench.pass(5);
@@ -156,11 +157,11 @@ it.each(['kill', 'failed commit'])('delivers each event with one body after a %s
 
 it('finds rare events among many, from either end', async () => {
   const bench = await Bench.create();
-  bench.add('good');
+  bench.add(GOOD);
   bench.add('other', 11_000);
-  bench.add('good');
+  bench.add(GOOD);
   await bench.pass(1);
-  const [{ entries }] = await Promise.all([bench.node.feed.newest({ types: ['good'] }, 5), bench.pass(1)]);
+  const [{ entries }] = await Promise.all([bench.node.feed.newest({ types: [GOOD] }, 5), bench.pass(1)]);
   expect(entries).toHaveLength(2);
   expect(bench.attempts.map(({ id }) => Number(id))).toEqual(entries.map(({ id }) => id));
 });
@@ -185,14 +186,14 @@ it('ids grow although the clock goes back, and an old copy does not use them aga
 
 it('keeps only the newest events of expired orders, and a flood of them costs no reader another event', async () => {
   const bench = await Bench.create();
-  bench.answer = (body) => (body.startsWith(ORDER_EXPIRED) ? REJECTED : OK);
-  const named = { types: ['good', ORDER_EXPIRED] };
+  bench.answer = (body) => (body.includes(ORDER_EXPIRED) ? REJECTED : OK);
+  const named = { types: [GOOD, ORDER_EXPIRED] };
   await Promise.all([bench.node.webhooks.create('https://shop.example/stock', named.types), bench.pass(1)]);
   bench.add(ORDER_EXPIRED);
   await bench.pass(1);
   const cursor = bench.node.feed.lastId;
   expect(bench.node.feed.isCursor(cursor - 1, named)).toBe(false);
-  bench.add('good');
+  bench.add(GOOD);
   await bench.pass(1);
   const goodId = bench.node.feed.lastId;
   bench.add(ORDER_EXPIRED, EXPIRIES_KEPT);
@@ -206,7 +207,7 @@ it('keeps only the newest events of expired orders, and a flood of them costs no
   expect(await feed.after(0, {}, 2)).toMatchObject({ entries: [{ id: goodId }], next: goodId });
   expect(bench.status).toMatchObject({ delivered: 1, waiting: 0 });
   const { lastId } = feed;
-  bench.add('good');
+  bench.add(GOOD);
   await bench.pass(1);
   expect(feed.endFor({})).toBe(lastId + 1);
 });

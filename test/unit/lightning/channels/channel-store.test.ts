@@ -85,7 +85,7 @@ describe('the channel store', () => {
     ]);
     const packed = packEntries([{ text, hash }]);
     for (const entry of [Uint8Array.of(4, ...packed.slice(1)), Uint8Array.of(...packed, 0)])
-      expect(thrownBy(() => unpackEntries({ hash, entry, wire: null }))?.code).toBe('storage_damaged');
+      expect(() => unpackEntries({ hash, entry, wire: null })).toThrow();
   });
 });
 

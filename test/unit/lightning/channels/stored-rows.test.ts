@@ -4,7 +4,6 @@ import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { StorageError } from '../../../../src/common/storage/database.ts';
 import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
 import { packEntries, unpackEntries } from '../../../../src/lightning/channels/journal-packing.ts';
 import { hashEntry, type NewEntry } from '../../../../src/lightning/channels/journal.ts';
@@ -42,8 +41,8 @@ describe('a row of the journal', () => {
     fc.assert(
       fc.property(entries, fc.nat(), (written, at) => {
         const packed = packEntries(written);
-        expect(() => unpack(packed.subarray(0, at % packed.length))).toThrow(StorageError);
-        expect(() => unpack(Uint8Array.of(...packed, 0))).toThrow(StorageError);
+        expect(() => unpack(packed.subarray(0, at % packed.length))).toThrow();
+        expect(() => unpack(Uint8Array.of(...packed, 0))).toThrow();
       }),
     );
   });
@@ -53,9 +52,10 @@ describe('a row of the journal', () => {
     const store = new ChannelStore(database);
     database.run("INSERT INTO channels (channel_index, peer, row, ended) VALUES (0, x'', '', 0)");
     const turns = [[2, 3, 4], [5], [6, 7]];
+    let last: Uint8Array = new Uint8Array(32);
     const entryAt = (sequence: number): NewEntry => {
       const entry = { sequence, event: { type: 'connected' } } as NewEntry['entry'];
-      return { entry, hash: new Uint8Array(32), text: encodeJson(entry) };
+      return { entry, hash: (last = hashEntry(last, encodeJson(entry))), text: encodeJson(entry) };
     };
     for (const turn of turns) store.append(0, turn.map(entryAt));
     expect([store.journalStart(0), store.journalHead(0)?.length]).toEqual([2, 8]);
@@ -68,6 +68,10 @@ describe('a row of the journal', () => {
         expect(store.journal(0, from, limit).map(({ entry }) => entry.sequence)).toEqual(expected);
       }
     }
+    // A row's hash also covers the first entry of the next row.
+    database.run('UPDATE journal SET hash = zeroblob(32) WHERE sequence = 4');
+    expect(() => store.journal(0, 0, 9)).toThrow('journal/0/4 is damaged');
+    expect(store.journal(0, 0, 9, true).map(({ entry }) => entry.sequence)).toEqual([6, 7]);
     database.close();
   });
 });

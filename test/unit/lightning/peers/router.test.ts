@@ -87,7 +87,7 @@ describe('open_channel', () => {
   it('takes the place of the oldest channel that failed unfunded, of which nothing is left', () => {
     const bench = benchWith('mallory');
     // A channel that shuts down before it is funded may have had HTLCs.
-    const addPast = 'INSERT INTO past_htlcs SELECT channel_index, 0, ?, 1, ?, 1, 0, 0 FROM channels';
+    const addPast = 'INSERT INTO past_htlcs SELECT channel_index, 0, ?, 1, ?, 1, 0, 0, NULL FROM channels';
     const standing = (): number[] => [...bench.channels.all()].map(({ index }) => index);
     for (let channelIndex = 0; channelIndex < 8; channelIndex++) {
       const mallory = new Remote(bench, { name: 'mallory', channelIndex });

@@ -340,7 +340,7 @@ describe("our contribution to a peer's dual funding", () => {
         clock,
         wallet,
         channels: fakeChannels(list),
-        channelStore: { load: () => stored && { data: stored } },
+        channelStore: { loadIfSound: () => stored && { data: stored } },
         chain: { feeratePerKw: async () => 2_000 },
         peerLog: () => undefined,
         channelPolicy: { maxFundingSatoshis },

@@ -5,6 +5,8 @@ import { PaymentStore } from '../../../../../src/lightning/payments/storage/paym
 import { paymentsMigrations } from '../../../../../src/lightning/payments/storage/schema.ts';
 import { OnionReplayLog } from '../../../../../src/lightning/payments/switch/onion-replay-log.ts';
 
+const PAYEE = '02'.repeat(33);
+
 it('opens payments from before there were tokens with limits', () => {
   const database = openDatabase({ path: ':memory:' });
   const index = paymentsMigrations.findIndex(({ name }) => name === 'charges to the budgets of tokens');
@@ -12,7 +14,7 @@ it('opens payments from before there were tokens with limits', () => {
   database.run(
     `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, finished_ms, deadline_ms,
        max_attempts, search)
-     VALUES (x'01', 'succeeded', '02', 5, 0, 1, 2, 3, 4, '{"request":{}}')`,
+     VALUES (x'01', 'failed', '${PAYEE}', 5, 0, 1, 2, 3, 4, '{"request":{}}')`,
   );
   database.migrate('payments', paymentsMigrations);
   const store = new PaymentStore(database);
@@ -30,7 +32,7 @@ it('payments and invoices from before there were refunds are no refunds, and wer
   database.run(
     `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, finished_ms, deadline_ms,
        max_attempts, search)
-     VALUES (?, 'succeeded', '02', 5, 0, 1, 2, 3, 4, '{"request":{}}')`,
+     VALUES (?, 'failed', '${PAYEE}', 5, 0, 1, 2, 3, 4, '{"request":{}}')`,
     hash,
   );
   database.run(
@@ -81,7 +83,7 @@ it('keeps parts, channels of invoices and seen onions that were ordered by hash'
   database.migrate('payments', paymentsMigrations.slice(0, before));
   database.run(
     `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, deadline_ms, max_attempts, search)
-     VALUES (x'01', 'waiting', '02', 5, 0, 11, 3, 4, '{"request":{}}')`,
+     VALUES (x'01', 'waiting', '${PAYEE}', 5, 0, 11, 3, 4, '{"request":{}}')`,
   );
   database.run(
     `INSERT INTO payment_parts VALUES (x'01', 0, '{"totalFeeMsat":{"$n":"2"}}', 7, 9, NULL, zeroblob(32), x'aa', '[]')`,

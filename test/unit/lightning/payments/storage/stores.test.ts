@@ -71,7 +71,7 @@ describe('the stored invoices', () => {
           isTemporary: isSet,
           isHidden: isSet,
           customRecords,
-          ...(isSet && { preimage: filled(2), price: { currency: 'EUR' } }),
+          ...(isSet && { preimage: filled(2), price: { currency: 'EUR', amount: '2', rate: '90000', source: 'fixed', timeMs: 1 } }),
         };
         const invoice = save(number, 'open', { isHold: isSet }, rest);
         expect(invoices.get(hashOf(number))).toEqual(invoice);
@@ -157,7 +157,8 @@ describe('the stored invoices', () => {
   );
 });
 
-const hop = { nodeId: 'payee', shortChannelId: 5n, amountToForwardMsat: 900n, outgoingCltvExpiry: 600, feeMsat: 0n };
+const PAYEE = '02'.repeat(33);
+const hop = { nodeId: PAYEE, shortChannelId: 5n, amountToForwardMsat: 900n, outgoingCltvExpiry: 600, feeMsat: 0n };
 const route = {
   hops: [hop],
   amountMsat: 900n,
@@ -168,9 +169,9 @@ const route = {
 };
 
 describe('the stored payments', () => {
-  const search = { request: { payee: 'payee' }, details: {}, maxParts: 3 };
+  const search = { request: { payee: PAYEE }, details: {}, maxParts: 3 };
   const paymentOf = (number: number, rest: object = {}, data: object = {}): Fake => ({
-    state: 'inFlight',
+    state: 'waiting',
     data: {
       paymentHash: hashOf(number),
       purpose: 'payment',
@@ -180,7 +181,7 @@ describe('the stored payments', () => {
       parts: [],
       ...data,
     },
-    payee: 'payee',
+    payee: PAYEE,
     isKeysend: false,
     createdAtMs: number,
     search,
@@ -271,19 +272,19 @@ describe('the stored payments', () => {
 });
 
 describe('the compact texts', () => {
-  it.each([{}, { nodeId: 'other' }, { amountToForwardMsat: 901n }, { feeMsat: 1n }])(
+  it.each([{}, { nodeId: '03'.repeat(33) }, { amountToForwardMsat: 901n }, { feeMsat: 1n }])(
     'give back a route whose hop has %o',
     (change) => {
       for (const rest of [{}, { blindedPath: { index: 0, hiddenHops: 2 } }]) {
         const given = { ...route, ...rest, hops: [{ ...hop, ...change }, hop] };
-        expect(readRoute(routeText(given, 'payee'), 'payee')).toEqual(given);
+        expect(readRoute(routeText(given, PAYEE), PAYEE)).toEqual(given);
       }
     },
   );
 
   it('refuse a damaged route, and give back findings', () => {
-    expect(thrownBy(() => readRoute('1 2 3', 'payee'))?.code).toBe('json_malformed');
-    const findings = fake([{ nodeId: 'payee' }]);
+    expect(thrownBy(() => readRoute('1 2 3', PAYEE))?.code).toBe('json_malformed');
+    const findings = fake([{ nodeId: PAYEE }]);
     expect([findingsText([], route), readFindings(findingsText(findings, route)!, route)]).toEqual([
       undefined,
       findings,
@@ -303,12 +304,12 @@ describe('the compact texts', () => {
       { ...route, blindedPath: { index: 1, hiddenHops: 1 } },
     ]);
     const limits = { blockHeight: 0, finalCltvDelta: 0, maxFeeMsat: 0n, maxTotalCltvDelta: 0 };
-    expect(readSearch(text, 'payee', 9n)).toEqual({
+    expect(readSearch(text, PAYEE, 9n)).toEqual({
       maxParts: 1,
       details: detailsOf(0),
-      request: { payee: 'payee', amountMsat: 9n, ...limits, circular: true, blindedPaths: [{ index: 1 }] },
+      request: { payee: PAYEE, amountMsat: 9n, ...limits, circular: true, blindedPaths: [{ index: 1 }] },
     });
-    expect([readSearch('{}', 'payee', 9n).details, readSearch('{"request":{}}', 'payee', 9n).maxParts]).toEqual([
+    expect([readSearch('{}', PAYEE, 9n).details, readSearch('{"request":{}}', PAYEE, 9n).maxParts]).toEqual([
       {},
       1,
     ]);
