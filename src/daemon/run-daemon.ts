@@ -15,6 +15,7 @@ import { examine } from './doctor/examine.ts';
 import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
 import type { ApiServer } from './http/server.ts';
 import type { RemoteAccess } from './http/tls-listeners.ts';
+import { listenersOf, withPortObstacle } from './port-obstacle.ts';
 import type { SystemdNotices } from './systemd-notices.ts';
 
 /** An orderly stop may take this long. After it the process ends, as in a crash. */
@@ -47,7 +48,18 @@ interface Server {
  * after an orderly stop. Rejects with the error that kept the node from starting or made it end; a `RunnelError` has a
  * message for the user.
  */
-export async function runDaemon({
+export async function runDaemon(options: DaemonOptions): Promise<void> {
+  try {
+    await runNode(options);
+  } catch (error) {
+    const listeners = listenersOf(options.config).filter(
+      ({ setting }) => options.hasApiPort !== false || setting !== 'api_port',
+    );
+    throw await withPortObstacle(error, listeners);
+  }
+}
+
+async function runNode({
   config,
   logger,
   version,

@@ -144,5 +144,8 @@ function placesOf({ tower, announce, onion }: TowerApiParts): string[] {
   const onions = onion === undefined ? [] : [onion];
   if (announce !== undefined) return [announce, ...onions];
   const isLocal = (place: string): number => Number(isThisMachine(fromHostPort(place)?.host ?? ''));
-  return [...onions, ...dialable(toHostPort(tower.address)).toSorted((a, b) => isLocal(a) - isLocal(b))];
+  const { address } = tower;
+  // The tower's socket at `[::]` accepts IPv4 too.
+  const sockets = [...(address.host === '::' ? [`0.0.0.0:${address.port}`] : []), toHostPort(address)];
+  return [...onions, ...sockets.flatMap(dialable).toSorted((a, b) => isLocal(a) - isLocal(b))];
 }

@@ -237,7 +237,8 @@ describe('runneld', () => {
     await server.close();
     expect([status, stderr]).toEqual([
       1,
-      `runneld: port ${server.port} of 127.0.0.1 is in use; choose another port with --api-port, or 0 for any free one\n`,
+      `runneld: cannot listen on 127.0.0.1:${server.port} (api_port): port ${server.port} of 127.0.0.1 is in use by another program; ` +
+        'stop that program, or choose another port with the setting api_port or --api-port\n',
     ]);
   });
 

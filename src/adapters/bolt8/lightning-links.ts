@@ -19,7 +19,7 @@ import { Places, type Guest } from '../tcp/places.ts';
 import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { Strangers } from '../tcp/strangers.ts';
 import { accept, dial, type SecureSocket } from './secure-socket.ts';
-import { addressOf, listenAt } from './tcp-server.ts';
+import { addressOf, openServer } from './tcp-server.ts';
 
 export interface LightningLinksOptions {
   readonly nodeId: NodeId;
@@ -76,7 +76,7 @@ export class LightningLinks {
   async listen(addresses: readonly NodeAddress[]): Promise<void> {
     for (const address of addresses) {
       try {
-        this.#servers.push(await listenAt(address, (socket) => void this.#onSocket(socket)));
+        this.#servers.push(await openServer(address, (socket) => void this.#onSocket(socket), addresses));
       } catch (error) {
         await this.stop();
         throw error;

@@ -1,20 +1,23 @@
-import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
-import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
-import { listenError } from '../tcp/listen-error.ts';
+import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { listenAt, listenError } from '../tcp/listen.ts';
 
 /**
  * Listens for connections that begin with BOLT 8's handshake. Their sockets are as `SocketPipe` needs them.
  * @throws NetworkError `listen_failed`
  */
-export async function listenAt(address: NodeAddress, onSocket: (socket: Socket) => void): Promise<Server> {
+export async function openServer(
+  address: NodeAddress,
+  onSocket: (socket: Socket) => void,
+  addresses: readonly NodeAddress[] = [],
+): Promise<Server> {
   const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, onSocket);
   // Without a listener, a later error would end the process.
   server.on('error', () => {});
   try {
-    await once(server.listen({ host: address.host, port: address.port }), 'listening');
+    await listenAt(server, address, addresses);
   } catch (error) {
-    throw listenError([toHostPort(address)], error);
+    throw listenError([address], error);
   }
   return server;
 }

@@ -11,7 +11,7 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import type { Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
 import { deadline } from '../tcp/deadline.ts';
-import { listenError } from '../tcp/listen-error.ts';
+import { listenError } from '../tcp/listen.ts';
 import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';

@@ -15,7 +15,7 @@ import type {
   TowerTransport,
 } from '../../lightning/network/tower-transport.ts';
 import { acceptWithAny, dial, type SecureSocket } from '../bolt8/secure-socket.ts';
-import { addressOf, listenAt } from '../bolt8/tcp-server.ts';
+import { addressOf, openServer } from '../bolt8/tcp-server.ts';
 import { Budget } from './budget.ts';
 import { deadline } from './deadline.ts';
 import { Dialer, TOR_HANDSHAKE_MS } from './dialer.ts';
@@ -73,7 +73,7 @@ export class TcpTowerTransport implements TowerTransport {
       connections.add(connection);
       socket.on('close', () => connections.delete(connection));
     };
-    const server = await listenAt(address, (socket) => void admit(socket));
+    const server = await openServer(address, (socket) => void admit(socket));
     return {
       address: addressOf(server) ?? address,
       async close() {

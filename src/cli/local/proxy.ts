@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { Option } from 'commander';
 import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
+import { listenAt, listenProblem } from '../../adapters/tcp/listen.ts';
 import { readAmountMsat, type OnAmbiguity } from '../../common/input/amounts.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { InputError } from '../../common/input/errors.ts';
@@ -103,9 +104,10 @@ export const proxyVerb: LocalVerb = {
       await pay.ready();
       isReady = true;
       const proxy = new PaidProxy({ pay, to, table, proxies, onProblem: warn });
-      await once(proxy.server.listen(listen.port, listen.host), 'listening').catch(({ message }: Error) => {
+      await listenAt(proxy.server, listen).catch((error: unknown) => {
+        const { reason } = listenProblem(error);
         const hint = 'name another address or port with --listen';
-        throw new NotDoneError(exitStatus.failed, 'cannot_listen', `the proxy cannot listen: ${message}`, hint);
+        throw new NotDoneError(exitStatus.failed, 'cannot_listen', `the proxy cannot listen: ${reason}`, hint);
       });
       const end = endSignal({
         onReload: () => warn('the prices are read at the start only: start the proxy again to change them'),

@@ -3,14 +3,15 @@ import { z } from 'zod';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { list, toggle } from '../../api/setting-values.ts';
 import { addressName, publicUrl } from '../../common/input/own-address.ts';
+import { oneSocket } from './one-socket.ts';
 
 const LISTEN_ERROR = 'expected host:port such as 127.0.0.1:9780';
 
 export const publicSettings = z
   .strictObject({
-    listen: z
-      .string({ error: LISTEN_ERROR })
-      .refine((text) => fromHostPort(text) !== undefined, { error: LISTEN_ERROR })
+    listen: oneSocket(
+      z.string({ error: LISTEN_ERROR }).refine((text) => fromHostPort(text) !== undefined, { error: LISTEN_ERROR }),
+    )
       .optional()
       .describe('Address of a plain HTTP port for payers, as host:port; it does not expose the API (default: none)'),
     url: publicUrl.optional().describe('URL at which payers reach the public port, such as https://example.com'),

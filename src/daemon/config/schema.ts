@@ -33,6 +33,7 @@ import { featureSettings } from '../../features/all/contract.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
 import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { connectionSettings, relaySettings } from './connection-settings.ts';
+import { oneSocket } from './one-socket.ts';
 import { postgresSettings } from './postgres-settings.ts';
 import { publicSettings } from './public-settings.ts';
 import { rateSettings } from './rate-settings.ts';
@@ -341,7 +342,9 @@ export const configSchema = z.strictObject({
     .strictObject({
       enabled: toggle.describe('Run a watchtower beside the node'),
       only: toggle.describe('Run a watchtower and no node: no seed, no wallet, no channels'),
-      listen: hostPort.default(`0.0.0.0:${TOWER_PORT}`).describe('Address at which the tower listens, as host:port'),
+      listen: oneSocket(hostPort)
+        .default(`0.0.0.0:${TOWER_PORT}`)
+        .describe('Address at which the tower listens, as host:port'),
       announce: hostPort
         .optional()
         .describe("Address to put in tower URIs, as host:port (default: this machine's address and the tower's port)"),

@@ -1,10 +1,7 @@
 /** Makes the checks of `runnel doctor` for a data folder whose daemon does not run: what would keep it from starting? */
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { readSeed } from '../../adapters/files/open-seed.ts';
 import { seedFileState } from '../../adapters/files/seed-file.ts';
 import { shellWord } from '../../adapters/process/shell.ts';
@@ -15,6 +12,7 @@ import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
 import { wantedChain } from '../chain-connection.ts';
 import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
 import { clusterRestartOf, DATABASE_FILE, towerFlagOf } from '../data-files.ts';
+import { findPortObstacle, listenersOf } from '../port-obstacle.ts';
 import { askBitcoind, clockByBitcoind } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
 import { checksOf, failed, ok, skipped, warning, type Finding, type Findings } from './finding.ts';
@@ -82,35 +80,8 @@ function seedObstacle(config: Config): Finding | undefined {
 }
 
 async function portObstacle(config: Config, isTowerOnly: boolean): Promise<Finding | undefined> {
-  const mesh = config.listen.map((address) => address.replace(/^\/ip4\/([^/]+)\/tcp\/([0-9]+).*/, '$1:$2'));
-  const places = {
-    api_port: [`127.0.0.1:${config.apiPort}`],
-    ...(!isTowerOnly && { listen: mesh, 'lightning.listen': config.lightning.listen }),
-    ...((isTowerOnly || config.tower.enabled) && { 'tower.listen': [config.tower.listen] }),
-  };
-  for (const [setting, addresses] of Object.entries(places)) {
-    for (const address of addresses) {
-      if (await isInUse(address))
-        return failed(
-          `the node cannot start: ${address} is in use`,
-          `stop the program that listens there, or choose another port with the setting ${setting}`,
-        );
-    }
-  }
-  return undefined;
-}
-
-async function isInUse(address: string): Promise<boolean> {
-  const place = fromHostPort(address);
-  if (place === undefined || place.port === 0 || (place.type !== 'ipv4' && place.type !== 'ipv6')) return false;
-  const server = createServer((socket) => socket.destroy());
-  try {
-    await once(server.listen(place.port, place.host), 'listening');
-    await once(server.close(), 'close');
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EADDRINUSE';
-  }
+  const obstacle = await findPortObstacle(listenersOf(config, isTowerOnly));
+  return obstacle && failed(`the node cannot start: ${obstacle.message}`, obstacle.advice);
 }
 
 async function checkBitcoind(rpc: ChainRpc, config: Config): Promise<Finding> {

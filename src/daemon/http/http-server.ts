@@ -6,6 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { fastify, type FastifyInstance, type FastifyReply } from 'fastify';
+import { listenProblem } from '../../adapters/tcp/listen.ts';
 import { answerTo } from '../../api/error-answer.ts';
 import { ApiError } from '../../api/errors.ts';
 import { BODY_LIMIT_BYTES, PATH_FIELD_LIMIT, REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
@@ -199,9 +200,9 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
       try {
         return (await listeners?.listen()) ?? [];
       } catch (error) {
-        const { message } = error as Error;
+        const { reason } = listenProblem(error);
         const hint = 'choose other addresses with --remote-listen';
-        throw new ApiError('unavailable', 'listen_failed', `the API cannot listen: ${message}`, { hint, cause: error });
+        throw new ApiError('unavailable', 'listen_failed', `the API cannot listen: ${reason}`, { hint, cause: error });
       }
     },
     get fingerprint() {
@@ -230,12 +231,12 @@ function refuseUpgrade(socket: Duplex, error: unknown): void {
 }
 
 function listenError(error: unknown, port: number, portFlag: string): ApiError {
-  const { code, message } = error as NodeJS.ErrnoException;
-  if (code === 'EADDRINUSE') {
+  const { kind, reason } = listenProblem(error);
+  if (kind === 'in_use') {
     const hint = `choose another port with ${portFlag}, or 0 for any free one`;
-    return new ApiError('conflict', 'port_in_use', `port ${port} of 127.0.0.1 is in use`, { hint, cause: error });
+    return new ApiError('conflict', 'port_in_use', reason, { hint, cause: error });
   }
-  return new ApiError('unavailable', 'listen_failed', `cannot listen at 127.0.0.1:${port}: ${message}`, {
+  return new ApiError('unavailable', 'listen_failed', `cannot listen at 127.0.0.1:${port}: ${reason}`, {
     cause: error,
   });
 }

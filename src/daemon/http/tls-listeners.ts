@@ -1,10 +1,10 @@
-import { once } from 'node:events';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import { fingerprintOf } from '../../adapters/tcp/fingerprint.ts';
+import { listenAt } from '../../adapters/tcp/listen.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { refuseUnreadable } from './unreadable-requests.ts';
@@ -81,10 +81,7 @@ export class TlsListeners {
 
   /** Starts to answer, and returns the addresses with their ports. Rejects with the system's error. */
   async listen(): Promise<readonly string[]> {
-    for (const { server, address } of this.#servers) {
-      server.listen({ host: address.host, port: address.port });
-      await once(server, 'listening');
-    }
+    for (const { server, address } of this.#servers) await listenAt(server, address, this.#remote.listen);
     return this.#servers.map(({ server, address }) =>
       toHostPort({ ...address, port: (server.address() as AddressInfo).port }),
     );

@@ -1,8 +1,8 @@
 /** Serves routes to the public. This server shares no route, token or connection with the API's. */
-import { once } from 'node:events';
 import { createServer, STATUS_CODES, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { listenAt, listenProblem } from '../../adapters/tcp/listen.ts';
 import { ApiError } from '../../api/errors.ts';
 import { READY_PATH } from '../../api/request-limits.ts';
 import type { Logger } from '../../common/logging.ts';
@@ -82,10 +82,11 @@ export async function startPublicServer(options: PublicServerOptions): Promise<P
   if (!behindProxy) server.on('connection', hostLimit(MAX_CONNECTIONS_OF_A_HOST));
 
   try {
-    const { host, port } = fromHostPort(listen) ?? {};
-    await once(server.listen({ host, port }), 'listening');
+    const address = fromHostPort(listen);
+    if (address === undefined) throw new Error('expected host:port');
+    await listenAt(server, address);
   } catch (cause) {
-    const message = `the public port cannot listen at ${listen}: ${(cause as Error).message}`;
+    const message = `the public port cannot listen at ${listen}: ${listenProblem(cause).reason}`;
     const hint = 'choose another address with --public-listen';
     throw new ApiError('unavailable', 'listen_failed', message, { hint, cause });
   }

@@ -38,7 +38,9 @@ function forApps({ code, message, details }: RunnelError): Partial<Failure> {
       if (!message.includes('RUNNEL_PASSPHRASE')) return {};
       return { message: `${path} is encrypted: give its passphrase in the option passphrase or passphraseFile` };
     case 'listen_failed':
+      if (!message.includes('is in use')) return {};
       return {
+        message: message.replace('by another program', 'by another program, or by another node in this one'),
         hint:
           "each node needs ports of its own, such as listen: ['/ip4/0.0.0.0/tcp/9746'] and " +
           "lightning: { listen: ['0.0.0.0:9745'] }",
