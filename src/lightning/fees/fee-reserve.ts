@@ -94,6 +94,8 @@ export class FeeReserve {
   readonly #groups: ChannelRanking<ReserveGroup>;
   #feeratePerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
+  /** Non-zero only during `withNewChannels`. */
+  #newChannels = 0;
   /**
    * The channels that were unbacked when we last accepted an HTLC. A channel is unbacked if the wallet cannot afford
    * its worst-case force close. These channels come last when `enforcement` allocates the wallet's funds. The set is
@@ -118,10 +120,20 @@ export class FeeReserve {
 
   /** Returns the fee reserve: a minimum for idle channels, or the cost of enforcing the HTLCs in flight if higher. */
   neededSat(): Sat {
-    const count = this.#groups.count('needsReserve');
-    const hubSat = HUB_RESERVE_PER_CHANNEL_SAT * BigInt(this.#groups.count('funded'));
+    const count = this.#groups.count('needsReserve') + this.#newChannels;
+    const hubSat = HUB_RESERVE_PER_CHANNEL_SAT * BigInt(this.#groups.count('funded') + this.#newChannels);
     const { minReserveSat = maxOf(feeReserveSat(count), hubSat) } = this.#options;
     return maxOf(count === 0 ? 0n : minReserveSat, this.enforcement().neededSat);
+  }
+
+  /** Runs a dry run of the wallet with the reserve that it would need if we were opening `count` more channels. */
+  withNewChannels<T>(count: number, dryRun: () => T): T {
+    this.#newChannels = count;
+    try {
+      return dryRun();
+    } finally {
+      this.#newChannels = 0;
+    }
   }
 
   /**

@@ -13,6 +13,7 @@ import { ApiError } from '../../errors.ts';
 import { findPayee } from '../refs/find-node.ts';
 import { awaitBroadcast } from './await-broadcast.ts';
 import { dualFundingView, lacksSignatures } from './dual-funding-views.ts';
+import { connectAll, withFundingAdvice } from './open-advice.ts';
 
 /** The number of blocks within which a funding transaction should confirm if the user names no feerate. */
 export const FUNDING_TARGET_BLOCKS = 6;
@@ -24,7 +25,10 @@ const UNSIGNED =
 /** The API's methods that open channels. */
 export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
   const openmany = async (input: Input<'openmany'>) => {
-    const opened = await node.opener.open(await openRequests(node, input));
+    const requests = await openRequests(node, input);
+    const opened = await node.opener.open(requests).catch((error: unknown) => {
+      throw withFundingAdvice(node, requests, error);
+    });
     await awaitBroadcast(node);
     const [fundingTxid = ''] = opened.flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : []));
     return {
@@ -64,10 +68,7 @@ export async function openRequests(
   if (twice !== undefined)
     throw new ApiError('invalid', 'peer_named_twice', `expected one channel for each peer, got two for ${twice}`);
   await checkRelayed(chain, feeratePerKw);
-  // The opener names the peers that could not be reached.
-  await Promise.allSettled(
-    peers.filter((nodeId) => !node.peers.isApart(nodeId)).map((nodeId) => node.peers.connect(nodeId)),
-  );
+  await connectAll(node, peers);
   const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
   const feerates = {
     fundingFeeratePerKw: feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS)),
