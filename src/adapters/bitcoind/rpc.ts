@@ -268,7 +268,10 @@ async function readCookie(path: string): Promise<string> {
     return (await readFile(path, 'utf8')).trim();
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    const advice = 'check that bitcoind runs, and that this file is in its data folder';
+    const advice =
+      (cause as NodeJS.ErrnoException).code === 'EACCES'
+        ? 'let this user read it (rpccookieperms in bitcoin.conf), or log in with chain.rpc_user and chain.rpc_password'
+        : 'check that bitcoind runs, and that this file is in its data folder';
     const message = `the chain backend's cookie file cannot be read (${reason}): ${advice}`;
     throw new ChainUnavailableError(message, { path }, { cause });
   }
