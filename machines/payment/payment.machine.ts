@@ -47,6 +47,15 @@ const CHANNELS_FULL: PaymentFailure = {
   code: 'no_route',
   message: `No route: ${FULL} (max_accepted_htlcs).`,
   cause: FULL,
+  advice: 'Wait until the payments in flight have ended',
+};
+
+const PAUSED = 'the channel that leads to the payee is quiescent, as during a splice';
+const CHANNEL_PAUSED: PaymentFailure = {
+  code: 'no_route',
+  message: `No route: ${PAUSED}.`,
+  cause: PAUSED,
+  advice: 'Wait until the channel accepts payments again',
 };
 
 const BUSY = 'a channel on the way to the payee stayed full, or has too little balance';
@@ -54,6 +63,7 @@ const ROUTE_BUSY: PaymentFailure = {
   code: 'no_route',
   message: `No route: ${BUSY}. Try again when fewer payments are in flight.`,
   cause: BUSY,
+  advice: 'Wait until the payments in flight have ended',
 };
 
 const OFFLINE = 'the peer of the channel that leads to the payee is not connected';
@@ -61,6 +71,7 @@ const PEER_OFFLINE: PaymentFailure = {
   code: 'no_route',
   message: `No route: ${OFFLINE}. Try again when \`runnel channels\` shows it online.`,
   cause: OFFLINE,
+  advice: 'Try again when `runnel channels` shows it online',
 };
 
 const OLD = 'this node lacks the latest blocks';
@@ -68,6 +79,7 @@ const CHAIN_OLD: PaymentFailure = {
   code: 'chain_old',
   message: `Nothing was sent, since ${OLD}. Try again when it has them; \`runnel doctor\` says what it waits for.`,
   cause: OLD,
+  advice: 'Try again when it has them; `runnel doctor` says what it waits for',
 };
 
 /** Ignores an event about a part that has already succeeded or failed. */
@@ -161,7 +173,10 @@ export const paymentMachine = setup({
     awaitRoute: always(() => ({ effects: [{ type: 'awaitRoute' }] })),
     noteBusy: always((data) => ({ data: { failure: afterAttempts(data, ROUTE_BUSY) } })),
     awaitGraph: always(() => ({ effects: [{ type: 'awaitGraph' }] })),
-    noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
+    noteFull: step(['channelFull', 'giveUp'], (data, event) => {
+      const isPaused = event.type === 'giveUp' && event.isPaused === true;
+      return { data: { failure: afterAttempts(data, isPaused ? CHANNEL_PAUSED : CHANNELS_FULL) } };
+    }),
     notePeerOffline: always((data) => ({ data: { failure: afterAttempts(data, PEER_OFFLINE) } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
     reportUnexpected,

@@ -12,6 +12,8 @@ export interface PaymentFailure {
   readonly message: string;
   /** A short explanation for users. It is set if `code` and `nodeId` do not already make the cause clear. */
   readonly cause?: string;
+  /** What would make the payment work, for users. It is set if this node has found that out. */
+  readonly advice?: string;
   /** The node that reported the failure, if known. */
   readonly nodeId?: NodeId;
   readonly shortChannelId?: bigint;
@@ -83,6 +85,8 @@ export type PaymentEvent =
       readonly type: 'giveUp';
       readonly isChainOld?: boolean;
       readonly isPeerOffline?: boolean;
+      /** The channel is quiescent, as for a splice. */
+      readonly isPaused?: boolean;
       readonly isRouteBusy?: boolean;
     }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }

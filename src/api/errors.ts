@@ -111,9 +111,7 @@ const known: readonly {
   {
     code: /^budget_exceeded$/,
     kind: 'forbidden',
-    hint:
-      'a lower --max-fee reserves less of the budget; the owner of the node can ' +
-      'create a token with a larger budget',
+    hint: 'the owner of the node can create a token with a larger budget',
   },
   {
     code: /^(peer_unreachable|peer_refused|peer_identity_mismatch)$/,

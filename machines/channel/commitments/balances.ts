@@ -220,7 +220,23 @@ export const affordableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side
     .map((each) => affordableOn(each, htlcs, side))
     .reduce(minOf);
 
+/**
+ * Returns our balance minus the channel reserve and the fee spike buffer, whatever the peer's limits on HTLCs are. The
+ * result is negative if the balance does not cover those.
+ */
+export const freeBalanceMsat = (channel: NegotiatedChannel, htlcs: HtlcRows): Msat =>
+  onEachFunding(channel)
+    .flatMap((each) => roomOn(each, htlcs, 'local').free)
+    .reduce(minOf);
+
 function affordableOn(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat {
+  const { free, inFlight } = roomOn(channel, htlcs, side);
+  const minimum = [...free, ...inFlight].reduce(minOf);
+  return minimum < channel[side === 'local' ? 'remote' : 'local'].htlcMinimumMsat ? 0n : minimum;
+}
+
+/** Returns how much `side` can add by its balance and by the in-flight limit, for each of the two commitments. */
+function roomOn(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Record<'free' | 'inFlight', Msat[]> {
   const other: Side = side === 'local' ? 'remote' : 'local';
   const limits = channel[other];
   const isOpener = (side === 'local') === channel.isOpener;
@@ -237,6 +253,5 @@ function affordableOn(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): 
       (side === 'local' ? localMsat : remoteMsat) - toMsat(limits.channelReserveSatoshis) - costMsat,
   );
   const inFlight = views.map(({ offeredMsat }) => limits.maxHtlcValueInFlightMsat - offeredMsat);
-  const minimum = [...free, ...inFlight].reduce((lowest, value) => (value < lowest ? value : lowest));
-  return minimum < limits.htlcMinimumMsat ? 0n : minimum;
+  return { free, inFlight };
 }

@@ -1,9 +1,11 @@
 import { inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
-import { affordableMsat } from '../../../machines/channel/commitments/balances.ts';
+import { affordableMsat, freeBalanceMsat } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { ChannelStanding } from '../routing/diagnosis/trials.ts';
 import type { LocalChannel } from '../routing/route-request.ts';
 import type { ChannelManager } from './channel-manager.ts';
+import type { LiveChannel } from './live-channel.ts';
 
 /**
  * Describes our own channels for the router, including how much each can send. A channel that is temporarily full or
@@ -13,19 +15,41 @@ export function localChannels(
   channels: Pick<ChannelManager, 'all' | 'ofPeer' | 'isFrozen'>,
   peer?: NodeId,
 ): LocalChannel[] {
-  return (peer === undefined ? [...channels.all()] : channels.ofPeer(peer)).flatMap((channel) => {
-    const { data, htlcs } = channel;
-    const online = channel.takesPayments && !channels.isFrozen(channel.index);
-    const shortChannelId = ownIdOf(data);
-    if (channel.lifecycle !== 'normal' || data.remote === undefined || shortChannelId === undefined) return [];
-    return {
-      shortChannelId,
-      inboundId: inboundIdOf(channel) ?? shortChannelId,
-      peer: channel.nodeId,
-      spendableMsat: affordableMsat(negotiated(data), htlcs, 'local'),
-      htlcMinimumMsat: data.remote.htlcMinimumMsat,
-      htlcMaximumMsat: data.remote.maxHtlcValueInFlightMsat,
-      online,
-    };
+  return (peer === undefined ? [...channels.all()] : channels.ofPeer(peer)).flatMap((channel) =>
+    channel.lifecycle === 'normal' ? (localChannel(channel, channels.isFrozen(channel.index)) ?? []) : [],
+  );
+}
+
+/** Describes our open and confirming channels for the diagnosis of a failed payment. */
+export function channelStandings(channels: Pick<ChannelManager, 'all' | 'isFrozen'>): ChannelStanding[] {
+  return [...channels.all()].flatMap((channel) => {
+    if (channel.lifecycle !== 'normal' && channel.lifecycle !== 'confirming') return [];
+    const isFrozen = channels.isFrozen(channel.index);
+    const local = localChannel(channel, isFrozen);
+    if (local === undefined) return [];
+    const state = stateOf(channel, isFrozen);
+    return { state, freeBalanceMsat: freeBalanceMsat(negotiated(channel.data), channel.htlcs), ...local };
   });
+}
+
+function stateOf(channel: LiveChannel, isFrozen: boolean): ChannelStanding['state'] {
+  if (channel.lifecycle === 'confirming') return 'pending';
+  if (isFrozen) return 'frozen';
+  if (channel.takesPayments) return 'usable';
+  return channel.value.connection === 'online' ? 'paused' : 'offline';
+}
+
+function localChannel(channel: LiveChannel, isFrozen: boolean): LocalChannel | undefined {
+  const { data, htlcs } = channel;
+  const shortChannelId = ownIdOf(data);
+  if (data.remote === undefined || shortChannelId === undefined) return undefined;
+  return {
+    shortChannelId,
+    inboundId: inboundIdOf(channel) ?? shortChannelId,
+    peer: channel.nodeId,
+    spendableMsat: affordableMsat(negotiated(data), htlcs, 'local'),
+    htlcMinimumMsat: data.remote.htlcMinimumMsat,
+    htlcMaximumMsat: data.remote.maxHtlcValueInFlightMsat,
+    online: channel.takesPayments && !isFrozen,
+  };
 }

@@ -15,19 +15,24 @@ import type { RouteRequest } from './route-request.ts';
 import type { Measure } from './search/dijkstra.ts';
 import type { BrokenLimits, SearchLimits } from './search/search-limits.ts';
 
-/** Finds out why a search found nothing: looks at the graph once more and counts what rules out each edge. */
+/**
+ * Collects the evidence of a search that found nothing: looks at the graph once more and counts what rules out each
+ * edge. A trial gets only the limits that the search itself has met.
+ */
 export function explainNoRoute(
   graph: SearchGraph,
   limits: SearchLimits,
   request: RouteRequest,
   broken: BrokenLimits | undefined,
+  isTrial = false,
 ): NoRoute {
   const tally = new ConstraintTally();
-  const isConnected = countRuledOut(graph, limits, tally);
+  const isConnected = isTrial || countRuledOut(graph, limits, tally);
   for (const [constraint, edges] of Object.entries(broken ?? {})) {
     for (let count = edges.size; count > 0; count--) tally.ruleOut(constraint as Constraint);
   }
   const reason = broken !== undefined ? 'limited' : isConnected ? 'constrained' : 'disconnected';
+  if (isTrial) return noRoute(reason, request, { tally });
   const least = broken === undefined ? undefined : leastOf(graph, limits);
   return noRoute(reason, request, {
     tally,
@@ -55,18 +60,26 @@ function countRuledOut(graph: SearchGraph, limits: SearchLimits, tally: Constrai
       queue.push(from);
     }
   };
-  for (let node = queue.pop(); node !== undefined; node = queue.pop()) {
-    if (node === graph.source) continue;
-    for (const edge of graph.extraInto(node)) look(edge.from, whatRulesOutExtra(graph, limits, edge));
-    if (node >= graph.graphNodes) continue;
-    const { firstInto, nextInto, ends } = graph.arrays;
-    for (let edge = firstInto[node] as number; edge !== -1; edge = nextInto[edge] as number) {
-      const from = ends[edge] as number;
-      if (from === graph.source || graph.edgeMask[edge] === EDGE_REPLACED) continue;
-      look(from, whatRulesOut(graph, limits, edge, from));
-    }
-  }
+  for (let node = queue.pop(); node !== undefined; node = queue.pop()) edgesInto(graph, limits, node, look);
   return isRuledOut || seen.has(graph.source);
+}
+
+/** Visits each edge that leads into a node, with the first constraint that rules it out. No path passes our own node. */
+export function edgesInto(
+  graph: SearchGraph,
+  limits: SearchLimits,
+  node: number,
+  visit: (from: number, constraint: Constraint | undefined, edge: number) => void,
+): void {
+  if (node === graph.source) return;
+  for (const edge of graph.extraInto(node)) visit(edge.from, whatRulesOutExtra(graph, limits, edge), edge.id);
+  if (node >= graph.graphNodes) return;
+  const { firstInto, nextInto, ends } = graph.arrays;
+  for (let edge = firstInto[node] as number; edge !== -1; edge = nextInto[edge] as number) {
+    const from = ends[edge] as number;
+    if (from === graph.source || graph.edgeMask[edge] === EDGE_REPLACED) continue;
+    visit(from, whatRulesOut(graph, limits, edge, from), edge);
+  }
 }
 
 function whatRulesOut(

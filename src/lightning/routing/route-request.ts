@@ -109,6 +109,8 @@ export const DEFAULT_EXPIRY_MARGIN = 3;
 export const MAX_HTLC_CLTV = 2016;
 /** BOLT 4, "Initialization of `attribution_data`": a route has at most this many hops. */
 export const MAX_HOPS = 20;
+/** A payment has at most this many parts in flight. */
+export const MAX_PARTS = 16;
 /** A `payment_data` record takes this much: type, length, 32 bytes of secret, and an amount of up to eight bytes. */
 export const DEFAULT_FINAL_EXTRA_BYTES = 42;
 /**

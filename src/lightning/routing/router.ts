@@ -1,12 +1,14 @@
 import type { Route } from '../../../machines/payment/route.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import { findBlindedParts } from './blinded/find-blinded-parts.ts';
+import { diagnose, type Diagnosis, type Retry } from './diagnosis/diagnose.ts';
+import { Trials, type ChannelStanding, type Search } from './diagnosis/trials.ts';
 import { AdjacencyIndex } from './graph/adjacency-index.ts';
 import type { ChannelGraph } from './graph/channel-graph.ts';
 import { directionOf, type ChannelDirection } from './graph/channel.ts';
 import { applyGraphChange, type GraphChange } from './graph/graph-change.ts';
 import { htlcsOf } from './hop-payloads.ts';
-import { interpretOutcome, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
+import { interpretOutcome, withAdvice, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
 import { penalized, probabilityOf, type MissionControl } from './liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from './msat.ts';
 import type { NoRoute } from './no-route.ts';
@@ -26,6 +28,8 @@ export interface RouterOptions {
   readonly weights?: Weights;
   /** Returns our own channels as they are at this moment. Given a peer, it may omit the channels with other peers. */
   readonly localChannels: (peer?: NodeId) => readonly LocalChannel[];
+  /** Returns our channels, pending ones too, for a diagnosis. The default follows from `localChannels`. */
+  readonly channelStandings?: () => readonly ChannelStanding[];
 }
 
 /**
@@ -50,6 +54,17 @@ export class Router {
   findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute {
     if (request.blindedPaths !== undefined) return findBlindedParts(this.#context(), request, maxParts);
     return this.#direct(request) ?? findParts(this.#context(), request, maxParts);
+  }
+
+  /** Explains why `findParts` returned `result`. This takes several searches, so call it once, when the payment ends. */
+  diagnose(request: RouteRequest, maxParts: number, result: NoRoute, retry?: Retry): Diagnosis {
+    const { channelStandings, localChannels } = this.#options;
+    const standings = channelStandings?.() ?? localChannels().map(standingOf);
+    const search: Search = request.blindedPaths === undefined ? findParts : findBlindedParts;
+    const offline = retry?.offlineHops.flatMap(([from, to]) => this.#channelsBetween(from, to, request)) ?? [];
+    const channels = [...(retry?.failedChannels ?? []), ...offline];
+    const narrowed = withAdvice(request, { retry: true, exclude: { channels } });
+    return diagnose(new Trials(search, this.#context([]), standings, narrowed, maxParts), result, retry);
   }
 
   /** See `findPaths`. */
@@ -92,11 +107,26 @@ export class Router {
     return result?.found === true ? result : undefined;
   }
 
+  #channelsBetween(from: NodeId, to: NodeId, { routeHints = [], payee }: RouteRequest): bigint[] {
+    const { graph } = this.#options;
+    const ofNext = new Set(graph.channelsOf(to));
+    const hinted = routeHints.flatMap((hint) =>
+      hint.filter(({ nodeId }, index) => nodeId === from && (hint[index + 1]?.nodeId ?? payee) === to),
+    );
+    return [...graph.channelsOf(from).filter((id) => ofNext.has(id)), ...hinted.map((hop) => hop.shortChannelId)];
+  }
+
   #context(localChannels = this.#options.localChannels()): PathContext {
     const { self, weights } = this.#options;
     return { adjacency: this.#adjacency, self, localChannels, ...(weights && { weights }) };
   }
 }
+
+const standingOf = (channel: LocalChannel): ChannelStanding => ({
+  state: channel.online ? 'usable' : 'offline',
+  freeBalanceMsat: channel.spendableMsat,
+  ...channel,
+});
 
 /** A channel adds these prices to the score by which its route was chosen. */
 export interface HopReason {

@@ -16,7 +16,7 @@ import type { StorageError } from '../../common/storage/database.ts';
 import { Backups } from '../../lightning/backup/backups.ts';
 import { Waking } from '../../lightning/chain/waking.ts';
 import { relaysZeroFee } from '../../lightning/chain/zero-fee-relay.ts';
-import { localChannels } from '../../lightning/channels/local-channels.ts';
+import { channelStandings, localChannels } from '../../lightning/channels/local-channels.ts';
 import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
 import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
@@ -89,6 +89,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     liquidity,
     ...(weights && { weights }),
     localChannels: (peer) => localChannels(channels, peer),
+    channelStandings: () => channelStandings(channels),
   });
   const light = options.chain.light && {
     ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),

@@ -66,30 +66,60 @@ export function attemptFailureText(route: Route, failure: PaymentFailure, nameOf
   return `${here} ${OF_NODE[code] ?? `could not forward the payment to ${there} (${code})`}`;
 }
 
+type FailedAttempt = Pick<AttemptRecord, 'route'> & { readonly failure: PaymentFailure };
+
 /**
- * Returns why a payment or a probe failed. The first sentence is the cause: that of the last attempt, if there was one.
+ * Returns why a payment or a probe failed, and what to do. The first sentence is the cause: that of the last attempt,
+ * if there was one.
  */
 export function failureText({ attempts, failure }: PaymentRecord | ProbeRecord, nameOf: NodeName): string | undefined {
   if (failure === undefined) return undefined;
-  const causes = (attempts as readonly Pick<AttemptRecord, 'route' | 'failure'>[]).flatMap((attempt) =>
-    // Parts that were not sent any more failed because of another part.
-    attempt.failure === undefined || attempt.failure.code === 'not_sent'
-      ? []
-      : [attemptFailureText(attempt.route, attempt.failure, nameOf)],
-  );
-  const cause = causes.at(-1);
-  if (cause === undefined) return failure.cause ?? firstSentence(failure.message);
+  const last = decisiveAttempt(attempts);
+  if (last === undefined) return sentences(failure.cause ?? firstSentence(failure.message), failure.advice);
+  const cause = attemptFailureText(last.route, last.failure, nameOf);
   switch (failure.code) {
     case 'no_route':
-      return `${cause}. No other route is left`;
+      return failure.advice === undefined
+        ? sentences(cause, 'No other route is left', adviceOn(last, nameOf))
+        : sentences(cause, `No further attempt was made, because ${failure.cause}`, failure.advice);
     case 'timeout':
-      return `${cause}. The payment timed out`;
+      return sentences(cause, 'The payment timed out', adviceOn(last, nameOf));
     case 'attempts_exhausted':
-      return `${cause}. The limit on attempts (${attempts.length}) was reached`;
+      return sentences(cause, `The limit on attempts (${attempts.length}) was reached`, adviceOn(last, nameOf));
     default:
-      return cause;
+      return sentences(cause, adviceOn(last, nameOf));
   }
 }
+
+/** Returns the last attempt that failed by itself. Other parts are kept back, or wait at the payee in vain. */
+function decisiveAttempt(attempts: readonly Pick<AttemptRecord, 'route' | 'failure'>[]): FailedAttempt | undefined {
+  const sent = attempts.flatMap(({ route, failure }) =>
+    failure && failure.code !== 'not_sent' ? { route, failure } : [],
+  );
+  return sent.findLast(({ failure }) => failure.code !== 'mpp_timeout') ?? sent.at(-1);
+}
+
+/** Another node's balance is secret, so this advice has no tested amount. */
+function adviceOn({ route: { hops, blindedPath }, failure }: FailedAttempt, nameOf: NodeName): string | undefined {
+  const { code, nodeId, cause, advice } = failure;
+  const index = hops.findIndex((hop) => hop.nodeId === nodeId);
+  if (cause !== undefined || index === -1) return advice;
+  const next = hops[index + 1];
+  if (next === undefined) {
+    const isInvoiceRefused = blindedPath !== undefined || code === 'incorrect_or_unknown_payment_details';
+    return isInvoiceRefused ? 'Ask the payee for a new invoice' : 'Try again later';
+  }
+  if (code === 'channel_disabled' || code === 'unknown_next_peer')
+    return `Try again when ${nameOf(next.nodeId)} is online`;
+  if (code === 'amount_below_minimum')
+    return 'A larger amount may pass. For this amount, open a channel that avoids this hop';
+  if (code !== 'temporary_channel_failure') return 'Open a channel that avoids this hop';
+  return next === hops.at(-1) && blindedPath === undefined
+    ? `A smaller amount may pass. For this amount, ${nameOf(next.nodeId)} may need more inbound liquidity`
+    : 'A smaller amount may pass. For this amount, open a channel that avoids this hop';
+}
+
+const sentences = (...texts: (string | undefined)[]): string => texts.filter((text) => text !== undefined).join('. ');
 
 /** Payments of earlier versions have no cause, and the evidence behind the first sentence of their message. */
 const firstSentence = (message: string): string => message.split('. ', 1)[0] ?? message;

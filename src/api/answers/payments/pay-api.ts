@@ -23,6 +23,7 @@ import { aliasOf } from '../channels/shown-channel.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { defined, paymentView, routeView } from './payment-views.ts';
 import { WaySearch, type Candidate } from './payment-ways.ts';
+import { noRouteError } from './routes-api.ts';
 
 type PayInput = Omit<Input<'pay'>, 'idempotencyKey'> & { readonly key: IdempotencyKey | undefined };
 
@@ -168,7 +169,7 @@ async function estimate(node: ApiNode, { invoice, amountMsat: givenMsat, isNew }
     return inTurnApi.plan(defined({ invoice, amountMsat: givenMsat, maxFeeMsat }));
   });
   const result = node.router.findParts(search.request, search.maxParts);
-  if (!result.found) throw new ApiError('refused', 'no_route', `no route: ${result.cause}`);
+  if (!result.found) throw noRouteError(node, search.request, search.maxParts, result);
   return {
     invoice,
     paymentHash: hexOf(paymentHash),

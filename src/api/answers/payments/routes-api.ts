@@ -4,7 +4,7 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { localChannels } from '../../../lightning/channels/local-channels.ts';
 import type { FindRouteRequest } from '../../../lightning/payments/sending/payment-request.ts';
 import type { NoRoute } from '../../../lightning/routing/no-route.ts';
-import type { Router } from '../../../lightning/routing/router.ts';
+import type { RouteRequest } from '../../../lightning/routing/route-request.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
@@ -32,8 +32,9 @@ export function routesApi(node: ApiNode): Methods {
         nodeId: findNode(node, question.nodeId),
         weights,
       });
-      const routes =
-        maxParts > 1 ? partsOf(router.findParts(request, maxParts)) : bestOf(router.findRoutes(request, count));
+      const result = maxParts > 1 ? router.findParts(request, maxParts) : router.findRoutes(request, count);
+      if ('reason' in result) throw noRouteError(node, request, maxParts, result);
+      const routes = ('parts' in result ? result.parts : result).map(({ route }) => route);
       return {
         weights: { ...weights, attemptCostMsat: BigInt(weights.attemptCostMsat) },
         parts: maxParts > 1,
@@ -64,16 +65,11 @@ export function routesApi(node: ApiNode): Methods {
   };
 }
 
-function partsOf(result: ReturnType<Router['findParts']>): readonly Route[] {
-  return result.found ? result.parts.map(({ route }) => route) : refuse(result);
-}
-
-function bestOf(result: ReturnType<Router['findRoutes']>): readonly Route[] {
-  return 'found' in result ? refuse(result) : result.map(({ route }) => route);
-}
-
-function refuse({ cause, message: why, reason, examined, ruledOut, sendable, least }: NoRoute): never {
-  throw new ApiError('refused', 'no_route', `no route: ${cause}`, {
+/** Returns the error of a call that only looks for a route, with the cause and the advice that `pay` would give. */
+export function noRouteError({ router }: ApiNode, request: RouteRequest, maxParts: number, result: NoRoute): ApiError {
+  const { message: why, reason, examined, ruledOut, sendable, least } = result;
+  const { cause, advice } = router.diagnose(request, maxParts, result);
+  return new ApiError('refused', 'no_route', `no route: ${cause}${advice === undefined ? '' : `. ${advice}`}`, {
     details: { reason, why, examined, ruledOut, ...defined({ sendable, least }) },
   });
 }

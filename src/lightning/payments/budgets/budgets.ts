@@ -63,7 +63,8 @@ export class Budgets {
    * - `TokenError`, if the token is no longer valid
    */
   check(payment: LivePayment): void {
-    if (payment.tokenId !== undefined) this.#require(payment.tokenId, liveCharge(payment), 'the payment');
+    if (payment.tokenId === undefined) return;
+    this.#require(payment.tokenId, liveCharge(payment), 'the payment', payment.search.request.maxFeeMsat);
   }
 
   /**
@@ -135,7 +136,8 @@ export class Budgets {
     return spentMsat;
   }
 
-  #require(tokenId: number, neededMsat: Msat, what: string): void {
+  /** `maxFeeMsat` is the share of `neededMsat` that is only a limit. */
+  #require(tokenId: number, neededMsat: Msat, what: string, maxFeeMsat?: Msat): void {
     const { id, name, budget } = this.#options.tokens.valid(tokenId);
     const leftMsat = budget === undefined ? 0n : budget.amountMsat - this.spentMsat({ id, budget });
     if (neededMsat <= leftMsat) return;
@@ -143,7 +145,7 @@ export class Budgets {
     throw new PaymentError(
       'budget_exceeded',
       `${what} may cost up to ${formatMsat(neededMsat)} including fees, but the budget of the token ${name} ` +
-        `has ${left} left`,
+        `has ${left} left${maxFeeMsat === undefined ? '' : whatFits(leftMsat, neededMsat, maxFeeMsat)}`,
       { token: name, neededMsat, leftMsat },
     );
   }
@@ -164,6 +166,12 @@ export class Budgets {
     }
     return boughtMsat;
   }
+}
+
+function whatFits(leftMsat: Msat, neededMsat: Msat, maxFeeMsat: Msat): string {
+  const forFeesMsat = leftMsat - (neededMsat - maxFeeMsat);
+  if (forFeesMsat >= 0n) return `. Lower the fee limit (--max-fee) to ${formatMsat(forFeesMsat)}`;
+  return `. The amount alone exceeds that by ${formatMsat(-forFeesMsat)}`;
 }
 
 const liveCharge = ({ actor: { state, data }, search, refundOf }: LivePayment): Msat =>

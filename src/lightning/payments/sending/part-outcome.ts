@@ -11,7 +11,8 @@ import {
   PERM,
   type FailureMessage,
 } from '../../../../protocols/onion/failures.ts';
-import type { NodeId } from '../../../../protocols/units.ts';
+import { toMsat, toSatCeil, type NodeId } from '../../../../protocols/units.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import { isInBlindedPath } from '../../routing/blinded/path-failure.ts';
 import type { AttemptOutcome } from '../../routing/liquidity/interpret-outcome.ts';
 import { heightAhead, heightOf } from '../../routing/liquidity/payee-height.ts';
@@ -57,14 +58,42 @@ export function readPartSuccess(
   return { type: 'settled', route, heldMs };
 }
 
+/** Each HTLC of another route adds less than a dust limit, which is at most this. */
+const DUST_MARGIN_SAT = 1_000n;
+
+/** Advises on the rules of `offerViolation` that the router does not know, or that only all parts together break. */
+function adviceOnRefusal({ totalAmountMsat }: Route, code: string, reason: string): string | undefined {
+  switch (code) {
+    case 'htlc_dust_exposure': {
+      const [, limitMsat = '0', dustMsat = '0'] = /at most (\d+) msat.* got (\d+)/.exec(reason) ?? [];
+      const raise = `the setting channel.max_dust_exposure_sat to ${formatSat(toSatCeil(BigInt(dustMsat)) + DUST_MARGIN_SAT)}`;
+      return totalAmountMsat + toMsat(DUST_MARGIN_SAT) > BigInt(limitMsat)
+        ? `Raise ${raise}`
+        : `Wait until the payments in flight have ended, or raise ${raise}`;
+    }
+    case 'fee_exposure':
+      return 'Raise the setting channel.max_dust_exposure_sat, or open another channel';
+    case 'htlc_opener_unaffordable':
+      return 'The peer opened this channel, and cannot pay the commitment fee for another HTLC. Open another channel';
+    case 'htlc_too_many':
+    case 'htlc_unaffordable':
+    case 'htlc_fee_spike_buffer':
+      return 'A smaller amount may need fewer parts. For this amount, open another channel';
+    default:
+      return undefined;
+  }
+}
+
 /** Reports that the HTLC was never sent, because our own channel refused or dropped the HTLC. */
 export function notSent(route: Route, code: string, reason: string): PartReport {
+  const advice = adviceOnRefusal(route, code, reason);
   return {
     outcome: { type: 'not_sent', route },
     failure: withChannel(route, 0, {
       code,
       message: `our channel could not add the HTLC: ${reason}`,
       cause: `this node's channel could not send the payment: ${reason}`,
+      ...(advice !== undefined && { advice }),
       isLocal: true,
     }),
   };

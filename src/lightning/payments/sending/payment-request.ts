@@ -10,7 +10,7 @@ import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
 import { RoutingError } from '../../routing/errors.ts';
 import { checkNodeId } from '../../routing/graph/channel.ts';
 import { finalPayloadExtraBytes, type PayeeDetails } from '../../routing/hop-payloads.ts';
-import { MAX_HTLC_CLTV, type RouteRequest } from '../../routing/route-request.ts';
+import { MAX_HTLC_CLTV, MAX_PARTS, type RouteRequest } from '../../routing/route-request.ts';
 import type { Weights } from '../../routing/weights.ts';
 import { blindedTails, ownInvoice, type PathReader } from '../blinding/blinded-tails.ts';
 import { PaymentError } from '../errors.ts';
@@ -92,7 +92,6 @@ export interface Moment {
 
 export const DEFAULT_TIMEOUT_SECONDS = 60;
 const DEFAULT_MAX_ATTEMPTS = 100;
-const DEFAULT_MAX_PARTS = 16;
 /**
  * The final CLTV delta of a keysend payment. Without an invoice, we do not know which delta the payee requires. Eclair
  * rejects a delta below 30 blocks, and Core Lightning uses 42 when it sends.
@@ -114,7 +113,7 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   const { paymentHash, payee, way } = invoice;
   const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
-  const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
+  const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? MAX_PARTS);
   // Refuse to pay our own blinded invoice. A blinded path hides its destination, so we recognize our own invoice by the
   // signing key or by the invoice string.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))

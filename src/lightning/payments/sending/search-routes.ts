@@ -2,9 +2,10 @@ import { outstanding } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentData, PaymentEvent } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
-import type { Msat } from '../../../../protocols/units.ts';
+import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { edgeOfPath } from '../../routing/blinded/blinded-tail.ts';
+import type { Retry } from '../../routing/diagnosis/diagnose.ts';
 import { directionOf } from '../../routing/graph/channel.ts';
 import { htlcsOf } from '../../routing/hop-payloads.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../../routing/liquidity/interpret-outcome.ts';
@@ -29,7 +30,7 @@ import type { LivePayment } from './live-payment.ts';
 const MAX_DETOURS = 10;
 
 /** The router methods that the payment code uses. */
-export interface PaymentRouter extends Pick<Router, 'nodeAt'> {
+export interface PaymentRouter extends Pick<Router, 'nodeAt' | 'diagnose'> {
   findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute;
   reportOutcome(outcome: AttemptOutcome): RetryAdvice;
 }
@@ -45,6 +46,7 @@ export interface RouteSources {
 }
 
 const STILL_LOADING = 'this node is still loading the graph';
+const TRY_LATER = 'Try again when `runnel getinfo` shows that the graph is loaded';
 
 /**
  * Finds routes for the unsent amount of a payment, and returns the result as a statechart event. `busy` lists those of
@@ -63,18 +65,23 @@ export function searchRoutes(
     const request = requestAt(requestForRest(search.request, data), directory.blockHeight());
     const maxParts = Math.max(1, search.maxParts - outstanding(data).length);
     const plain = router.findParts(request, maxParts);
-    if (!plain.found && isGraphLoading?.() === true && mayBeInGraph(plain)) {
-      const message = `${plain.message} Try again later: ${STILL_LOADING}, and \`runnel getinfo\` shows how far it is.`;
-      const failure = { code: 'no_route', message, cause: `${plain.cause}, and ${STILL_LOADING}` };
-      return { type: 'noRoute', failure, mayWait: clock.now() < data.deadlineMs };
-    }
     if (!plain.found) {
-      const { message, cause, ruledOut } = plain;
+      const isLoading = isGraphLoading?.() === true && mayBeInGraph(plain);
       // Right after startup, our peers may not have reconnected yet. Let the payment wait for them instead of failing.
       const isEarly =
-        ruledOut.local_offline > 0 && [...directory.channels()].some(({ channelIndex }) => awaitsPeer?.(channelIndex));
-      const mayWait = isEarly && clock.now() < data.deadlineMs;
-      return { type: 'noRoute', failure: { code: 'no_route', message, cause }, ...(mayWait && { mayWait }) };
+        plain.ruledOut.local_offline > 0 &&
+        [...directory.channels()].some(({ channelIndex }) => awaitsPeer?.(channelIndex));
+      const failure = {
+        code: 'no_route',
+        message: isLoading ? `${plain.message} Note that ${STILL_LOADING}.` : plain.message,
+      };
+      if ((isLoading || isEarly) && outstanding(data).length === 0 && clock.now() < data.deadlineMs)
+        return { type: 'noRoute', failure, mayWait: true };
+      const { cause, advice } = router.diagnose(request, maxParts, plain, retryOf(data));
+      // A channel is the wrong remedy for a graph that is still incomplete.
+      if (isLoading)
+        return { type: 'noRoute', failure: { cause: `${cause}, and ${STILL_LOADING}`, advice: TRY_LATER, ...failure } };
+      return { type: 'noRoute', failure: { cause, ...(advice !== undefined && { advice }), ...failure } };
     }
     const detours = busyHops.exclusionsOf(payment);
     const findWithout = (exclusions: readonly Exclusions[]): FoundParts | undefined => {
@@ -112,18 +119,39 @@ export function searchRoutes(
  * Returns the `giveUp` event, which ends a payment's wait for one of our channels. The event says why the channel was
  * unavailable.
  */
-export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): PaymentEvent => ({
-  type: 'giveUp',
-  isChainOld: directory.isChainOld(),
-  isPeerOffline: directory.byShortChannelId(shortChannelId)?.isOffline === true,
-});
+export function giveUp(directory: ChannelDirectory, shortChannelId: bigint): PaymentEvent {
+  const channel = directory.byShortChannelId(shortChannelId);
+  return {
+    type: 'giveUp',
+    isChainOld: directory.isChainOld(),
+    isPeerOffline: channel?.isOffline === true,
+    isPaused: channel !== undefined && directory.isPaused(channel.channelIndex),
+  };
+}
+
+function retryOf(data: PaymentData): Retry | undefined {
+  if (data.parts.length === 0) return undefined;
+  const hopsThatSaid = (...codes: string[]) =>
+    data.parts.flatMap(({ route: { hops }, outcome }) => {
+      if (outcome?.kind !== 'failed' || !codes.includes(outcome.failure.code)) return [];
+      const index = hops.findIndex(({ nodeId }) => nodeId === outcome.failure.nodeId);
+      const [from, to] = [hops[index], hops[index + 1]];
+      return from === undefined || to === undefined ? [] : { from: from.nodeId, to };
+    });
+  return {
+    feeMsat: sumOf(outstanding(data).map(({ route }) => route.totalFeeMsat)),
+    hasPartsInFlight: outstanding(data).length > 0,
+    failedChannels: hopsThatSaid('temporary_channel_failure').map(({ to }) => to.shortChannelId),
+    offlineHops: hopsThatSaid('channel_disabled', 'unknown_next_peer').map(({ from, to }) => [from, to.nodeId]),
+  };
+}
 
 const without = (request: RouteRequest, exclude: Exclusions): RouteRequest =>
   withAdvice(request, { retry: true, exclude });
 
 /**
- * Returns whether more gossip could yield a route. Gossip cannot help if the search failed because of our own channels
- * (see `causeOf`).
+ * Returns whether more gossip could yield a route. Gossip cannot help if the search failed because of our own channels,
+ * since everything behind those would have carried the amount.
  */
 function mayBeInGraph({ reason, ruledOut }: NoRoute): boolean {
   if (reason === 'constrained')

@@ -4,7 +4,7 @@ import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
-import type { NoRoute } from '../../routing/no-route.ts';
+import type { Diagnosis } from '../../routing/diagnosis/diagnose.ts';
 import { PaymentError } from '../errors.ts';
 import { checkAmount } from '../receiving/invoice-maker.ts';
 import type { UnexpectedEvent } from '../records.ts';
@@ -29,7 +29,7 @@ export interface TipRequest {
 export interface TipsOptions {
   readonly store: TipStore;
   readonly payments: Pick<PaymentStore, 'get'>;
-  readonly router: Pick<PaymentRouter, 'findParts'>;
+  readonly router: Pick<PaymentRouter, 'findParts' | 'diagnose'>;
   readonly clock: Clock;
   readonly currentTurn: CurrentTurn;
   /** Runs `work` soon, in a separate turn. */
@@ -194,18 +194,19 @@ export class Tips {
 
   /**
    * Plans a payment of the whole tip. If no single route can carry that much, falls back to the largest amount that one
-   * route can carry. Returns `NoRoute` if the smaller amount has no route either.
+   * route can carry. Returns the cause if the smaller amount has no route either.
    */
-  #payable(tip: Tip): PlannedTip | NoRoute {
+  #payable(tip: Tip): PlannedTip | Diagnosis {
     const { router } = this.#options;
     const whole = this.#plan(tip, tip.owedMsat);
     const route = router.findParts(whole.plan.search.request, 1);
     if (route.found) return whole;
+    const explain = (): Diagnosis => router.diagnose(whole.plan.search.request, 1, route);
     // Leave room for the routing fee, which is at most 10 % of the amount.
     const maxMsat = ((route.sendable?.onePartMsat ?? 0n) * 10n) / 11n;
-    if (route.reason !== 'constrained' || maxMsat < 1n || maxMsat >= tip.owedMsat) return route;
+    if (route.reason !== 'constrained' || maxMsat < 1n || maxMsat >= tip.owedMsat) return explain();
     const part = this.#plan(tip, maxMsat);
-    return router.findParts(part.plan.search.request, 1).found ? part : route;
+    return router.findParts(part.plan.search.request, 1).found ? part : explain();
   }
 
   #plan({ nodeId, subject, ts, owedMsat, owedTotalMsat }: Tip, amountMsat: Msat): PlannedTip {

@@ -46,15 +46,8 @@ function preferringFreshPaths(context: PathContext, request: RouteRequest, maxPa
     if (fresh.found) return fresh;
   }
   const givenUp = blindedPaths.filter(({ index }) => failuresOf(request, index) >= MAX_FAILURES);
-  const result = without(givenUp.map(({ index }) => edgeOfPath(index)));
-  return result.found || blindedPaths.some(({ index }) => failuresOf(request, index) === 0)
-    ? result
-    : { ...result, cause: ALL_FAILED };
+  return without(givenUp.map(({ index }) => edgeOfPath(index)));
 }
-
-const ALL_FAILED =
-  'the payment failed inside the blinded paths, which do not say why: the payee may be offline, unable to receive so ' +
-  'much, or have canceled the invoice';
 
 /** Each failure in a path has added one exclusion to the request. */
 const failuresOf = ({ exclude }: RouteRequest, index: number): number =>

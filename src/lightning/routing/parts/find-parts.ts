@@ -54,7 +54,7 @@ export function findParts(context: PathContext, request: RouteRequest, maxParts:
     if (found !== undefined) return found;
     return last.exhausted === true
       ? noRoute('search_exhausted', request)
-      : explainNoRoute(graph, limits, request, last.broken);
+      : explainNoRoute(graph, limits, request, last.broken, context.isTrial);
   });
 }
 

@@ -31,6 +31,8 @@ export interface PathContext {
   readonly weights?: Weights;
   /** This many labels, of about 50 bytes each, bound the memory of a search (default `DEFAULT_MAX_LABELS`). */
   readonly maxLabels?: number;
+  /** True if nobody reads the evidence of a failed search, which takes longer to collect than the search. */
+  readonly isTrial?: boolean;
 }
 
 /**

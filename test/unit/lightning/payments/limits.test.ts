@@ -453,7 +453,8 @@ describe('a tip', () => {
           findParts: ({ amountMsat }) =>
             amountMsat <= world.roomMsat
               ? { found: true }
-              : { found: false, cause: 'no room', reason: world.reason, sendable: { onePartMsat: world.roomMsat } },
+              : { found: false, reason: world.reason, sendable: { onePartMsat: world.roomMsat } },
+          diagnose: () => ({ cause: 'no room' }),
         },
         plan: (request) => ({ paymentHash: filled(1), search: { request } }),
         pay: ({ search: { request } }) =>

@@ -30,8 +30,10 @@ function setUp() {
   connect(graph, SPENT, 'bob', 'carol', policy({ feeBaseMsat: 0 }));
   router.applyGossip({ type: 'channel_usable', shortChannelId: SPENT, usable: false, maybeSpliced: true });
   const taken = (changes: Partial<RouteRequest> = {}): bigint | string | undefined => {
-    const result = router.findRoute({ ...request, ...changes });
-    return result.found ? result.route.hops[1]?.shortChannelId : result.cause;
+    const changed = { ...request, ...changes };
+    const result = router.findRoute(changed);
+    const retry = changes.exclude && { feeMsat: 0n, hasPartsInFlight: false, failedChannels: [], offlineHops: [] };
+    return result.found ? result.route.hops[1]?.shortChannelId : router.diagnose(changed, 1, result, retry).cause;
   };
   return { graph, router, taken };
 }
@@ -57,11 +59,11 @@ it('a spent channel gives way to a dearer one, until a reorg takes the spend bac
 it('a spent channel is not asked again for an amount that it has refused', () => {
   const { taken } = setUp();
   const below = (fromMsat: bigint) => taken({ exclude: { directions: [{ ...spentEdge, fromMsat }] } });
-  expect([below(100_001n), below(100_000n)]).toEqual([SPENT, 'no path to the payee can carry this amount now']);
+  expect([below(100_001n), below(100_000n)]).toEqual([SPENT, 'no other route is left']);
 });
 
 it('a spent channel that its node has disabled is left out, and nobody is said to be offline', () => {
   const { graph, taken } = setUp();
   graph.applyUpdate(SPENT, spentEdge.direction, policy({ disabled: true }));
-  expect(taken()).toBe('no path to the payee can carry this amount now');
+  expect(taken()).toMatch(/channel 0x0x2 is closing/);
 });

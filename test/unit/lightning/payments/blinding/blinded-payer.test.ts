@@ -200,7 +200,7 @@ describe('a payment to blinded paths', () => {
     const { attempts, failure } = await pay(alice, made.invoice!, { maxFeeMsat: AMOUNT });
     // Each of three paths fails three times, and other parts may be on their way by then.
     expect(attempts.length).toBeLessThan(16);
-    expect(failure?.cause).toMatch(/^the payment failed inside the blinded paths/);
+    expect(failure).toMatchObject({ code: 'no_route', cause: 'no other route is left' });
   });
 
   it('sends no path key to a peer that does not know it', async () => {

@@ -65,6 +65,7 @@ function setUp() {
     currentTurn: { afterCommit: turn.afterCommit, offerHtlc: (_: number, offer: Fake) => offers.push(offer) },
     router: {
       findParts: () => world.result,
+      diagnose: () => ({ cause: 'no way' }),
       reportOutcome: vi.fn(() => ({ retry: world.retry, exclude: {}, findings: [] })),
     },
     directory: {
@@ -309,7 +310,12 @@ describe('the search for routes', () => {
       actor: { data: { amountMsat: 5_000n, deadlineMs: 1_000, parts } },
     };
     const event = searchRoutes(
-      { router: { findParts }, directory, clock: { now: () => 999 }, ...sources },
+      {
+        router: { findParts, diagnose: () => ({ cause: 'no way' }) },
+        directory,
+        clock: { now: () => 999 },
+        ...sources,
+      },
       fake(payment),
       full,
       { exclusionsOf: () => [], avoidedIn: () => [], ...hops },

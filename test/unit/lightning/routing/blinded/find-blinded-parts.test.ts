@@ -160,15 +160,15 @@ describe('a route to blinded paths', () => {
   });
 
   it.each<[string, Partial<EdgePolicy>, Partial<RouteRequest>, RegExp]>([
-    ['minimum', { htlcMinimumMsat: AMOUNT + 1n }, {}, /HTLC minimum above/],
-    ['maximum', { htlcMaximumMsat: AMOUNT - 1n }, {}, /too small/],
+    ['minimum', { htlcMinimumMsat: AMOUNT + 1n }, {}, /blinded path 1 has an HTLC minimum/],
+    ['maximum', { htlcMaximumMsat: AMOUNT - 1n }, {}, /needs more than one part/],
     ['fee', { feeBaseMsat: 50_001 }, {}, /fee limit/],
     ['blocks', { cltvExpiryDelta: 500 }, { maxTotalCltvDelta: 502 }, /502 blocks/],
   ])("keeps to a path's %s", (_, terms, limits, cause) => {
     const bad = tail(0, 'bob', terms);
-    expect(world().router.findParts(requestFor([bad], limits), 1)).toMatchObject({
-      cause: expect.stringMatching(cause),
-    });
+    const [{ router }, request] = [world(), requestFor([bad], limits)];
+    const result = router.findParts(request, 1);
+    expect(result.found || router.diagnose(request, 1, result).cause).toMatch(cause);
     expect(pathsOf(routesFor(requestFor([bad, tail(1, 'carol')], limits), 1))).toEqual([1]);
   });
 

@@ -388,11 +388,7 @@ describe('no route', () => {
         'Our channels can send 1\u202f000\u202f000 sat in total, fees included, but nothing to this payee. ' +
         'Of 2 channel directions examined: 1 without a policy, 1 disabled.',
     );
-    expect(result.cause).toBe(
-      'of the channels that lead to the payee, some are offline, and no channel_update has been received for the others',
-    );
     const limited = refusal(ask(graph, local, 'erin'));
-    expect(limited.cause).toBe('every route costs more than the fee limit, 50 sat');
     expect(limited.message).toContain('fees of at least 60 sat (the limit is 50 sat)');
     expect(limited.message).toContain('1 beyond the fee limit');
   });

@@ -33,16 +33,26 @@ describe('the reason of a failed payment', () => {
       'carol refused the payment: the payment hash is unknown, or the invoice was paid, has expired or was canceled',
     ],
   ])('names the nodes, and not the code: %j', (failure, expected) => {
-    expect(text(failure, attempt(failure))).toBe(expected);
+    expect(text(failure, attempt(failure))?.split('. ', 1)).toEqual([expected]);
   });
 
   it('is that of the last attempt, and then says why there was no other', () => {
     const cause = 'bob could not forward the payment to carol: carol is offline';
     const last = attempt(said('channel_disabled', 'bob'));
     const end = (code: string): PaymentFailure => ({ code, message: 'No route. Of 7 channel directions: 7 disabled.' });
-    expect(text(end('no_route'), last)).toBe(`${cause}. No other route is left`);
-    expect(text(end('timeout'), last)).toBe(`${cause}. The payment timed out`);
-    expect(text(end('attempts_exhausted'), last)).toBe(`${cause}. The limit on attempts (1) was reached`);
+    const advice = 'Try again when carol is online';
+    expect(text(end('no_route'), last)).toBe(`${cause}. No other route is left. ${advice}`);
+    expect(text(end('timeout'), last)).toBe(`${cause}. The payment timed out. ${advice}`);
+    expect(text(end('attempts_exhausted'), last)).toBe(`${cause}. The limit on attempts (1) was reached. ${advice}`);
+    expect(text({ ...end('no_route'), cause: 'of the fee', advice: 'Pay more' }, last)).toBe(
+      `${cause}. No further attempt was made, because of the fee. Pay more`,
+    );
+  });
+
+  it('is not that of a part which waited at the payee for the part that failed', () => {
+    const [failed, waited] = [said('temporary_channel_failure', 'bob'), said('mpp_timeout', 'carol')];
+    expect(text(failed, attempt(failed), attempt(waited))).toMatch(/^bob could not forward/);
+    expect(text(waited, attempt(waited))).toMatch(/^carol did not receive all parts/);
   });
 
   it('is not that of a part which another part kept back', () => {
