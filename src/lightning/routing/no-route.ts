@@ -119,7 +119,7 @@ const EXPLANATIONS: Readonly<Record<Constraint, string>> = {
 };
 
 /** The message begins with one of these. */
-const REASONS: Readonly<Record<NoRouteReason, string>> = {
+export const REASONS: Readonly<Record<NoRouteReason, string>> = {
   payee_is_self: 'the payee is this node itself',
   payee_unknown:
     'no channel to the payee is known ' +

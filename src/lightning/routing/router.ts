@@ -1,7 +1,9 @@
 import type { Route } from '../../../machines/payment/route.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { findBlindedParts } from './blinded/find-blinded-parts.ts';
 import { diagnose, type Diagnosis, type Retry } from './diagnosis/diagnose.ts';
+import { TimeBudget } from './diagnosis/time-budget.ts';
 import { Trials, type ChannelStanding, type Search } from './diagnosis/trials.ts';
 import { AdjacencyIndex } from './graph/adjacency-index.ts';
 import type { ChannelGraph } from './graph/channel-graph.ts';
@@ -11,7 +13,7 @@ import { htlcsOf } from './hop-payloads.ts';
 import { interpretOutcome, withAdvice, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
 import { penalized, probabilityOf, type MissionControl } from './liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from './msat.ts';
-import type { NoRoute } from './no-route.ts';
+import { REASONS, type NoRoute } from './no-route.ts';
 import { findParts, type FoundParts } from './parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from './route-request.ts';
 import { findPath, findPaths, type FoundRoute, type PathContext, type RouteResult } from './search/find-path.ts';
@@ -30,6 +32,8 @@ export interface RouterOptions {
   readonly localChannels: (peer?: NodeId) => readonly LocalChannel[];
   /** Returns our channels, pending ones too, for a diagnosis. The default follows from `localChannels`. */
   readonly channelStandings?: () => readonly ChannelStanding[];
+  /** Measures the time that diagnoses take. Without it, that time has no limit. */
+  readonly clock?: Pick<Clock, 'now'>;
 }
 
 /**
@@ -39,10 +43,12 @@ export interface RouterOptions {
 export class Router {
   readonly #options: RouterOptions;
   readonly #adjacency: AdjacencyIndex;
+  readonly #diagnoses: TimeBudget;
 
   constructor(options: RouterOptions) {
     this.#options = options;
     this.#adjacency = new AdjacencyIndex(options.graph, options.liquidity);
+    this.#diagnoses = new TimeBudget(options.clock ?? { now: () => 0 });
   }
 
   /** See `findPath`. "No route" is a result. Only an invalid request throws `RoutingError`. */
@@ -58,6 +64,12 @@ export class Router {
 
   /** Explains why `findParts` returned `result`. This takes several searches, so call it once, when the payment ends. */
   diagnose(request: RouteRequest, maxParts: number, result: NoRoute, retry?: Retry): Diagnosis {
+    return (
+      this.#diagnoses.spend(() => this.#diagnose(request, maxParts, result, retry)) ?? { cause: REASONS[result.reason] }
+    );
+  }
+
+  #diagnose(request: RouteRequest, maxParts: number, result: NoRoute, retry: Retry | undefined): Diagnosis {
     const { channelStandings, localChannels } = this.#options;
     const standings = channelStandings?.() ?? localChannels().map(standingOf);
     const search: Search = request.blindedPaths === undefined ? findParts : findBlindedParts;

@@ -89,6 +89,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     liquidity,
     ...(weights && { weights }),
     localChannels: (peer) => localChannels(channels, peer),
+    clock,
     channelStandings: () => channelStandings(channels),
   });
   const light = options.chain.light && {

@@ -79,6 +79,8 @@ export function failureText({ attempts, failure }: PaymentRecord | ProbeRecord, 
   const cause = attemptFailureText(last.route, last.failure, nameOf);
   switch (failure.code) {
     case 'no_route':
+      // If our own channel has refused the attempt, its advice comes first.
+      if (last.failure.advice !== undefined) return sentences(cause, last.failure.advice);
       return failure.advice === undefined
         ? sentences(cause, 'No other route is left', adviceOn(last, nameOf))
         : sentences(cause, `No further attempt was made, because ${failure.cause}`, failure.advice);

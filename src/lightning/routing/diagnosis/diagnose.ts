@@ -11,7 +11,7 @@ import type { FoundParts } from '../parts/find-parts.ts';
 import { MAX_HOPS, MAX_HTLC_CLTV, MAX_PARTS, MAX_WEIGHT, type RouteRequest } from '../route-request.ts';
 import { withSearchGraph } from '../search/find-path.ts';
 import { findBlockedChannels, type BlockedChannel } from './blocked-path.ts';
-import type { ChannelStanding, Obstacle, Trials } from './trials.ts';
+import { NO_WEIGHTS, type ChannelStanding, type Obstacle, type Trials } from './trials.ts';
 
 export interface Diagnosis {
   /** One or more clauses. They do not name the payee. */
@@ -67,9 +67,7 @@ export function diagnose(trials: Trials, { reason }: NoRoute, retry?: Retry): Di
 function withLowestLimits(trials: Trials, needed: readonly Obstacle[], found: FoundParts): FoundParts {
   const [isFee, isCltv] = [needed.includes('fee'), needed.includes('cltv')];
   if (!isFee && !isCltv) return found;
-  const lowest = trials.find(needed, {
-    weights: { attemptCostMsat: 0, attemptCostPpm: 0, timeValuePpb: isFee ? 0 : MAX_WEIGHT },
-  });
+  const lowest = trials.find(needed, { weights: isFee ? NO_WEIGHTS : { ...NO_WEIGHTS, timeValuePpb: MAX_WEIGHT } });
   if (lowest === undefined) return found;
   const limits = {
     ...(isFee && { maxFeeMsat: wholeSat(lowest.totalFeeMsat) }),

@@ -4,6 +4,7 @@ import type { NoRoute } from '../no-route.ts';
 import type { FoundParts } from '../parts/find-parts.ts';
 import { MAX_HTLC_CLTV, MAX_PARTS, type LocalChannel, type RouteRequest } from '../route-request.ts';
 import type { PathContext } from '../search/find-path.ts';
+import type { Weights } from '../weights.ts';
 
 /** One of our channels, with the reasons why it cannot send more. */
 export interface ChannelStanding extends LocalChannel {
@@ -35,7 +36,10 @@ export type Search = (context: PathContext, request: RouteRequest, maxParts: num
 /** More than all bitcoin. */
 const UNLIMITED_MSAT = 2n ** 62n;
 /** The search for the largest amount ends after this many routes were looked for, or when it is within 1 %. */
-const MAX_AMOUNT_TRIALS = 7;
+const MAX_AMOUNT_TRIALS = 6;
+
+/** Fees alone choose the route, which is also the fastest search. */
+export const NO_WEIGHTS: Weights = { attemptCostMsat: 0, attemptCostPpm: 0, timeValuePpb: 0 };
 
 export class Trials {
   readonly request: RouteRequest;
@@ -96,15 +100,15 @@ export class Trials {
 
   /** Returns an amount below the requested one for which a route was found, as large as a few searches can tell. */
   largestAmount(lifted: readonly Obstacle[]): Msat | undefined {
-    const result = this.#run(lifted, {}, false);
+    const result = this.#run(lifted, {}, false, 1);
     if (result.found || result.sendable === undefined) return undefined;
-    const isSplit = this.maxParts > 1 || lifted.includes('parts');
+    const isSplit = this.#partsWithout(lifted) > 1;
     // The bound includes the fees.
     const boundMsat = isSplit ? result.sendable.inPartsMsat : result.sendable.onePartMsat;
     let [worksMsat, failsMsat] = [0n, minOf(boundMsat + 1n, this.request.amountMsat)];
     let amountMsat = rounded(failsMsat - 1n);
     for (let trial = 0; trial < MAX_AMOUNT_TRIALS && amountMsat > worksMsat; trial++) {
-      const found = this.find(lifted, { amountMsat });
+      const found = this.find(lifted, { amountMsat, weights: NO_WEIGHTS });
       if (found === undefined) failsMsat = amountMsat;
       else worksMsat = amountMsat;
       const besideFeesMsat = found && rounded(boundMsat - (found.totalFeeMsat * boundMsat) / amountMsat - 1n);
@@ -116,9 +120,17 @@ export class Trials {
     return worksMsat > 0n ? worksMsat : undefined;
   }
 
-  #run(lifted: readonly Obstacle[], changes: Partial<RouteRequest>, isTrial: boolean): FoundParts | NoRoute {
+  #partsWithout(lifted: readonly Obstacle[]): number {
+    return lifted.includes('parts') ? MAX_PARTS : this.maxParts;
+  }
+
+  #run(
+    lifted: readonly Obstacle[],
+    changes: Partial<RouteRequest>,
+    isTrial: boolean,
+    maxParts = this.#partsWithout(lifted),
+  ): FoundParts | NoRoute {
     const { context, request } = this.without(lifted);
-    const maxParts = lifted.includes('parts') ? MAX_PARTS : this.maxParts;
     return this.#search({ isTrial, ...context }, { ...request, ...changes }, maxParts);
   }
 }

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ungrouped } from '../../../../src/common/amounts.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import type { Retry } from '../../../../src/lightning/routing/diagnosis/diagnose.ts';
+import { TimeBudget } from '../../../../src/lightning/routing/diagnosis/time-budget.ts';
 import type { ChannelStanding } from '../../../../src/lightning/routing/diagnosis/trials.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import type { EdgePolicy } from '../../../../src/lightning/routing/graph/channel.ts';
@@ -173,4 +174,13 @@ describe('the diagnosis of a missing route', () => {
   ])('survives the extreme request %o', (request) => {
     expect(explain({ request })).toMatch(/can carry this amount|time lock of 65535 blocks/);
   });
+});
+
+it('skips diagnoses once they have taken a second, until ten seconds have passed', () => {
+  let nowMs = 0;
+  const budget = new TimeBudget({ now: () => nowMs });
+  const slow = () => budget.spend(() => (nowMs += 600));
+  expect([slow(), slow(), slow()]).toEqual([600, 1_200, undefined]);
+  nowMs = 10_000;
+  expect(slow()).toBe(10_600);
 });
