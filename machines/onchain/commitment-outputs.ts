@@ -4,6 +4,7 @@ import { toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
 import type { NegotiatedChannel } from '../channel/data.ts';
 import { formatOf } from '../channel/opening/channel-type.ts';
 import type { BuiltCommitment, CommitmentOutput, HtlcOutput } from '../commitment/commitment-transaction.ts';
+import { ANCHOR_SAT } from '../commitment/fees.ts';
 import { FORMATS } from '../commitment/formats.ts';
 import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { anchorItem, htlcScripts, p2wsh, scriptPubkeyOf, toLocalScript, toRemoteItem } from '../commitment/scripts.ts';
@@ -135,6 +136,20 @@ export function outputsOfRevoked(
     return outputsToRemote(channel, script, value, index, place);
   });
   return [...outputs, ...withoutOutputs(htlcs.rows(), blockHeight)];
+}
+
+/**
+ * Returns the outputs of a revoked commitment that have no row. We do not watch the peer's anchor. Any other output is
+ * worth more than an anchor, since the lowest dust limit is 354 sat.
+ */
+export function unmatchedOutputs(
+  { outs }: Transaction,
+  rows: readonly OutputRow[],
+): { readonly index: number; readonly amountSat: Sat }[] {
+  const known = new Set(rows.flatMap(({ outpoint, parent }) => (parent ? [] : (outpoint?.outputIndex ?? []))));
+  return outs.flatMap(({ value }, index) =>
+    known.has(index) || value <= ANCHOR_SAT ? [] : { index, amountSat: value },
+  );
 }
 
 /**

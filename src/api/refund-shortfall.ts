@@ -2,10 +2,14 @@
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
 import { minOf, sumOf, toMsat, toSatCeil, type Msat } from '../../protocols/units.ts';
 import { formatMsat, formatSat } from '../common/amounts.ts';
+import { defaultMaxFeeMsat } from '../lightning/payments/sending/fee-limit.ts';
 import type { CoreContract, Input, Output } from './contract.ts';
 import type { Answers } from './method.ts';
 
 type Api = Answers<Pick<CoreContract, 'channels' | 'channel'>>;
+
+/** This advice does not help if the amount that is left to refund limits the fees. */
+const RAISE_FEE_LIMIT = /Raise the fee limit .*/;
 
 /** Adds the missing amount and the remedy to the failure's message. Any other result is returned unchanged. */
 export async function withShortfall(
@@ -16,7 +20,17 @@ export async function withShortfall(
   const { failure, leftMsat } = refund;
   if (failure?.code !== 'no_route') return refund;
   // The payment's own amount may be lower, since a refund falls back to the sale less the price of its channel.
-  const neededMsat = decodeInvoice(request.invoice).amountMsat ?? request.amountMsat ?? leftMsat;
+  const { amountMsat: askedMsat } = decodeInvoice(request.invoice);
+  const neededMsat = askedMsat ?? request.amountMsat ?? leftMsat;
+  const forFeesMsat = (request.amountMsat ?? leftMsat) - neededMsat;
+  if (
+    askedMsat !== undefined &&
+    forFeesMsat <= (request.maxFeeMsat ?? defaultMaxFeeMsat(askedMsat)) &&
+    RAISE_FEE_LIMIT.test(failure.message)
+  ) {
+    const advice = 'The fees of a refund come out of the refunded amount, so ask for an invoice without an amount';
+    return { ...refund, failure: { ...failure, message: failure.message.replace(RAISE_FEE_LIMIT, advice) } };
+  }
   const { channels } = await api.channels({ state: 'normal' });
   const spendableMsat = sumOf(channels.map((channel) => channel.spendableMsat));
   if (spendableMsat >= neededMsat) return refund;

@@ -1,14 +1,22 @@
 /** Makes every list and total of the API follow the rule for damaged rows (`src/common/storage/damaged-rows.ts`). */
 import { z } from 'zod';
 import { safeEncode } from '../api/compiled.ts';
+import { MAX_SKIPPED_ROWS } from '../api/contract/lists.ts';
 import type { Methods } from '../api/method.ts';
 import { notingSkipped, reportDamage } from '../common/storage/damaged-rows.ts';
 import type { Database } from '../common/storage/database.ts';
 
 type Call = (...parameters: readonly unknown[]) => Promise<Record<string, unknown>>;
 
-/** A response names at most this many rows. */
-const MAX_NAMED = 100;
+const LEDGER = /^(?:payments|invoices|circuits|channels|journal|streams|entries|wallet_|archived_|noted_shares)/;
+/** These methods take long, and other work meets damaged rows meanwhile. `feed` names its own skipped rows. */
+const TABLES: Readonly<Record<string, RegExp>> = {
+  books: LEDGER,
+  bookdays: LEDGER,
+  bookentries: LEDGER,
+  inbox: /^(?:inbox|messages)/,
+  feed: /^$/,
+};
 /** The first of these fields that an entry has identifies the entry. */
 const ID_FIELDS = ['offerId', 'payoutId', 'paymentHash', 'txid', 'id', 'number', 'channel', 'reference', 'nodeId'];
 
@@ -24,8 +32,8 @@ export function withSkippedRows<Api extends object>(api: Api, contract: Methods,
       name,
       async (...parameters) => {
         const read = async (): ReturnType<Call> => withoutInvalidEntries(schema, await call(...parameters), database);
-        const [output, skipped] = await notingSkipped(database, read);
-        return skipped.length === 0 ? output : { ...output, skippedRows: skipped.slice(0, MAX_NAMED) };
+        const [output, skipped] = await notingSkipped(database, read, TABLES[name]);
+        return skipped.length === 0 ? output : { ...output, skippedRows: skipped.slice(0, MAX_SKIPPED_ROWS) };
       },
     ];
   });

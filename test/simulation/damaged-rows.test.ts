@@ -5,29 +5,13 @@ import { warningOfSkippedRows } from '../../src/cli/skipped-rows.ts';
 import { findingsOf } from '../../src/daemon/doctor/database-check.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
+import { decodeBackup } from '../../src/lightning/backup/backup-codec.ts';
 import { InvoiceStore } from '../../src/lightning/payments/storage/invoice-store.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
-import { BusyMesh } from '../harness/storage/busy-node.ts';
+import { meshOf, restart, type BusyMesh } from '../harness/storage/busy-node.ts';
 
-async function meshOf(zeroFee = false): Promise<BusyMesh> {
-  const mesh = await Mesh.create({ seed: 'rows', nodes: ['alice', 'bob', 'carol'], isStrict: false, zeroFee });
-  onTestFinished(() => mesh.end());
-  const busy = new BusyMesh(mesh);
-  await restart(busy);
-  for (const peer of [busy.alice, busy.carol])
-    await mesh.outcome(mesh.openChannel(busy.bob, peer, 1_000_000n, { pushMsat: 500_000_000n }));
-  await busy.mine(6);
-  await mesh.runFor(5_000);
-  return busy;
-}
-
-/** Restarts bob. Each statement must change exactly one of his rows. */
-async function restart({ mesh, bob }: BusyMesh, ...statements: readonly string[]): Promise<void> {
-  await mesh.outcome(bob.stop());
-  for (const sql of statements) expect(bob.database.run(sql).changes, sql).toBe(1);
-  bob.start();
-  await mesh.runFor(5_000);
-}
+/** SQL that flips the sign bit of an integer that SQLite stores in `bits` bits. */
+const signFlipped = (column: string, bits: number): string => `${column} = ${column} - (1 << ${bits - 1})`;
 
 const alarmsOf = ({ bob }: BusyMesh) => bob.node.alarms.list().filter(({ code }) => /damaged|penalty/.test(code));
 
@@ -87,16 +71,127 @@ describe('a damaged record', { timeout: 60_000 }, () => {
     expect(await busy.pay(alice, (await busy.invoice(bob)).invoice)).toBe('succeeded');
   });
 
-  it('neither repeats nor fails back a forward in flight', async () => {
+  it.each([signFlipped('created_ms', 48), "state = 'offeree'"])(
+    'does not cost a forward in flight: %s',
+    async (change) => {
+      const busy = await meshOf();
+      const { mesh, alice, bob, carol } = busy;
+      const { invoice, paymentHash } = await busy.call(carol, 'holdinvoice', { amountMsat: 300_000_000n });
+      await busy.pay(alice, invoice);
+      await restart(busy, `UPDATE circuits SET ${change}`);
+      expect(alarmsOf(busy)).toMatchObject([{ message: expect.stringContaining('circuits/0/0'), isMild: false }]);
+      await busy.call(carol, 'settleinvoice', { paymentHash });
+      await mesh.runFor(10_000);
+      expect([...bob.node.channels.all()].map(({ data }) => data.toLocalMsat)).toEqual([800_301_901n, 200_000_000n]);
+    },
+  );
+
+  it('does not let an invoice be refunded twice, if a refund in flight is skipped', async () => {
     const busy = await meshOf();
-    const { alice, bob, carol } = busy;
-    const { invoice, paymentHash } = await busy.call(carol, 'holdinvoice', { amountMsat: 3_000_000n });
-    await busy.pay(alice, invoice);
-    await restart(busy, "UPDATE circuits SET state = 'offeree'");
-    expect([...bob.node.channels.all()].map(({ htlcs }) => [...htlcs.rows()].length)).toEqual([1, 1]);
-    expect((await busy.call(alice, 'payment', { paymentHash })).status).toBe('inFlight');
-    expect(alarmsOf(busy)).toMatchObject([{ message: expect.stringContaining('circuits/0/0'), isMild: false }]);
+    const { mesh, alice, bob } = busy;
+    const sale = await busy.invoice(bob);
+    await busy.pay(alice, sale.invoice);
+    const first = await busy.call(alice, 'holdinvoice', { amountMsat: 2_000_000n });
+    await busy.call(bob, 'refund', { paymentHash: sale.paymentHash, invoice: first.invoice! });
+    await mesh.runFor(1_000);
+    await restart(busy, `UPDATE payments SET ${signFlipped('deadline_ms', 48)}`);
+    await busy.call(alice, 'settleinvoice', { paymentHash: first.paymentHash });
+    await mesh.runFor(1_000);
+    const second = await busy.invoice(alice);
+    await busy.call(bob, 'refund', { paymentHash: sale.paymentHash, invoice: second.invoice! }).catch(() => {});
+    await mesh.runFor(1_000);
+    expect(bob.node.channels.get(0)!.data.toLocalMsat).toBe(500_000_000n);
   });
+
+  it('does not raise the limit of refunds', async () => {
+    const busy = await meshOf();
+    const { mesh, alice, bob } = busy;
+    const sale = await busy.invoice(bob, { amountMsat: 10_000_000n });
+    await busy.pay(alice, sale.invoice);
+    const refund = async (amountMsat: bigint) => {
+      const { invoice } = await busy.invoice(alice, { amountMsat });
+      await busy.call(bob, 'refund', { paymentHash: sale.paymentHash, invoice: invoice! }).catch(() => {});
+      await mesh.runFor(1_000);
+    };
+    await refund(10_000_000n);
+    await restart(busy, `UPDATE payments SET ${signFlipped('refunded_msat', 32)}`);
+    await refund(400_000_000n);
+    expect(bob.node.channels.get(0)!.data.toLocalMsat).toBe(500_000_000n);
+  });
+
+  it.each(['a payment in flight', 'a finished payment', 'the archived total'])(
+    "does not raise a token's budget: %s",
+    async (what) => {
+      const busy = await meshOf();
+      const { mesh, alice, bob } = busy;
+      const { id } = await busy.call(bob, 'createtoken', { name: 'a', can: ['pay'], budgetSat: 10_000n, per: 'total' });
+      const pay = async () => {
+        const { invoice, paymentHash } = await busy.call(alice, 'holdinvoice', { amountMsat: 9_000_000n });
+        await mesh.outcome(nodeApi(bob.node).pay({ invoice: invoice!, maxFeeMsat: 0n }, bob.node.tokens.get(id)));
+        await mesh.runFor(1_000);
+        return paymentHash;
+      };
+      const paymentHash = await pay();
+      if (what === 'a payment in flight') await restart(busy, `UPDATE payments SET ${signFlipped('deadline_ms', 48)}`);
+      await busy.call(alice, 'settleinvoice', { paymentHash });
+      await mesh.runFor(2_000);
+      if (what === 'a finished payment') await restart(busy, `UPDATE payments SET ${signFlipped('charged_msat', 32)}`);
+      if (what === 'the archived total') {
+        await busy.archive();
+        await restart(busy, `UPDATE archived_totals SET ${signFlipped('amount_msat', 32)} WHERE name = 'charges'`);
+      }
+      await expect(pay()).rejects.toMatchObject({ code: expect.stringMatching(/budget_exceeded|storage_damaged/) });
+    },
+  );
+
+  it('is not named by a response that does not lack it', async () => {
+    const busy = await meshOf();
+    const { mesh, alice, bob } = busy;
+    await busy.call(bob, 'offer', { description: 'bun' });
+    await restart(busy, "UPDATE offers SET text = 'm' || substr(text, 2)");
+    const { next } = await busy.call(bob, 'feed', {});
+    const waiting = nodeApi(bob.node).feed({ after: next, waitSeconds: 30 });
+    await busy.call(bob, 'offers', {});
+    await busy.pay(alice, (await busy.invoice(bob)).invoice);
+    expect(await mesh.outcome(waiting)).not.toHaveProperty('skippedRows');
+  });
+
+  it('of a webhook delivery is replaced by a replay', async () => {
+    const busy = await meshOf();
+    const { mesh, alice, bob } = busy;
+    const { id } = await busy.call(bob, 'createwebhook', { url: 'https://shop.example/hook', types: ['invoice.paid'] });
+    busy.isReceiverDown = true;
+    const sale = await busy.invoice(bob);
+    await busy.pay(alice, sale.invoice);
+    await restart(busy, "UPDATE webhook_deliveries SET body = 'z' || substr(body, 2)");
+    await mesh.runFor(60_000);
+    busy.isReceiverDown = false;
+    await busy.call(bob, 'replaywebhook', { id, after: 0 });
+    await mesh.runFor(120_000);
+    expect(busy.posted.join()).toContain(sale.paymentHash);
+  });
+
+  it('of a stream channel does not stop the start, and the channel stays in the backup', async () => {
+    const busy = await meshOf();
+    const { mesh, alice, bob } = busy;
+    await busy.call(bob, 'openstream', { nodeId: alice.nodeId, capacitySat: 50_000n });
+    await busy.mine(3);
+    await restart(busy, "UPDATE streams SET row = 'zz' || substr(row, 3)");
+    expect([bob.isReady, mesh.problems]).toEqual([true, []]);
+    expect(decodeBackup(bob.backup!, bob.node.backups.owner).streams).toHaveLength(1);
+  });
+
+  it.each([signFlipped('time_ms', 48), 'time_ms = time_ms + (1 << 42)'])(
+    'of the feed does not stop the archive: %s',
+    async (change) => {
+      const busy = await meshOf();
+      await busy.pay(busy.alice, (await busy.invoice(busy.bob)).invoice);
+      await restart(busy, `UPDATE feed_events SET ${change} WHERE id = (SELECT min(id) FROM feed_events)`);
+      await busy.mesh.runFor(2_000);
+      await busy.archive();
+      expect([(await busy.call(busy.bob, 'invoices', {})).total, alarmsOf(busy).length]).toEqual([0, 1]);
+    },
+  );
 
   it('never gives out a damaged address, of the wallet or of cold storage', async () => {
     const busy = await meshOf();

@@ -1,11 +1,12 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import type { Txid } from '../../../protocols/units.ts';
+import { type Sat, type Txid } from '../../../protocols/units.ts';
 import { readCommitmentNumber, type PaymentBasepoints } from '../../commitment/commitment-number.ts';
 import { buildCommitment, type BuiltCommitment } from '../../commitment/commitment-transaction.ts';
 import { isP2wsh } from '../../commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../../commitment/secrets.ts';
+import { type HtlcTable } from '../../htlc/htlc-table.ts';
 import { REPLACEABLE } from '../../onchain/claim.ts';
 import {
   isLostOwn,
@@ -13,8 +14,9 @@ import {
   outputsOfLostOwn,
   outputsOfRevoked,
   outputsOfUnknown,
+  unmatchedOutputs,
 } from '../../onchain/commitment-outputs.ts';
-import type { OutputRow } from '../../onchain/output.ts';
+import { type OutputHtlc, type OutputRow } from '../../onchain/output.ts';
 import { inputSpending } from '../../onchain/spend.ts';
 import {
   localCommitment,
@@ -103,6 +105,21 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
   if (data.remote === undefined) return undefined;
   const number = readCommitmentNumber(basepointsOf(negotiated(data)), transaction);
   return number !== undefined && number < data.remoteRevocations ? number : undefined;
+}
+
+/** Returns the values of the outputs of a revoked commitment that match no balance, no anchor and none of these HTLCs. */
+export function unmatchedSats(
+  data: ChannelData,
+  transaction: Transaction,
+  commitmentNumber: number,
+  htlcs: HtlcTable,
+  pastHtlcs: readonly OutputHtlc[],
+): Sat[] {
+  const channel = negotiated(data);
+  const secret = secretOf(channel, commitmentNumber);
+  if (secret === undefined) return [];
+  const outputs = outputsOfRevoked(channel, transaction, secp256k1.publicKey(secret), htlcs, pastHtlcs, 0);
+  return unmatchedOutputs(transaction, outputs).map(({ amountSat }) => amountSat);
 }
 
 /** Returns the txids of the peer's unrevoked commitments, on the current funding output and on each pending splice. */

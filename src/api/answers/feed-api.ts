@@ -1,8 +1,10 @@
 import type { Hangup } from '../../common/hangup.ts';
-import { hasType, type FeedFilter, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
+import { addingSkipped } from '../../common/storage/damaged-rows.ts';
+import { hasType, type FeedFilter, type FeedPage, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
 import { IN_ARCHIVE } from '../../lightning/payments/storage/archived.ts';
 import type { NodeApi } from '../contract.ts';
 import { DEFAULT_FEED_LIMIT, feedTypes, type FeedType } from '../contract/feed.ts';
+import { MAX_SKIPPED_ROWS } from '../contract/lists.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
 import { heardBy } from '../events.ts';
@@ -25,16 +27,22 @@ export function feedApi(node: ApiNode): Pick<NodeApi, 'feed'> {
         if (page.next >= moneyFeed.endFor(filter)) await nextEntry(node, deadlineMs, hangup);
         page = await moneyFeed.after(page.next, filter, limit);
       }
-      const events = eventsOf(page.entries);
+      const skipped = new Set<string>();
+      const shown = ({ entries }: FeedPage) => addingSkipped(options.database, skipped, () => eventsOf(entries));
+      const events = shown(page);
       // A reader may take a short page for the end of the feed, so we make up for the damaged entries.
       for (let wanted = limit; page.entries.length === wanted && events.length < limit;) {
         wanted = limit - events.length;
         page = await moneyFeed.after(page.next, filter, wanted);
-        events.push(...eventsOf(page.entries));
+        events.push(...shown(page));
       }
       // The token may have been revoked while the call waited.
       if (caller !== undefined) tokens.valid(caller.id);
-      return { events, next: page.next };
+      return {
+        events,
+        next: page.next,
+        ...(skipped.size > 0 && { skippedRows: [...skipped].slice(0, MAX_SKIPPED_ROWS) }),
+      };
     },
   };
 }

@@ -1,4 +1,5 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import type { Budget } from '../../lightning/payments/budgets/budget.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
@@ -38,7 +39,7 @@ export function tokenView({ payments, options }: ApiNode, token: Token): TokenVi
     id,
     name,
     can: [...can],
-    ...(budget && { budget: budgetView(budget, payments.spentMsat(token)) }),
+    ...(budget && { budget: budgetView(budget, unlessDamaged(() => payments.spentMsat(token)) ?? budget.amountMsat) }),
     ...(topics && { topics: [...topics] }),
     createdAt: Math.floor(createdAtMs / 1_000),
     ...(expiresAtMs !== undefined && { expiresAt: Math.floor(expiresAtMs / 1_000) }),

@@ -29,12 +29,16 @@ export const paidWithin = {
   paidUntil: until.optional().meta({ description: 'Only entries that were paid at this time or earlier' }),
 };
 
+export const MAX_SKIPPED_ROWS = 100;
+
 /** A list or a total declares this field, and `withSkippedRows` fills it. */
 export const skippedRows = {
   skippedRows: z
     .array(z.string())
     .optional()
-    .meta({ description: 'Damaged database rows that this response lacks (at most 100); absent if there are none' }),
+    .meta({
+      description: `Damaged database rows that this response lacks (at most ${MAX_SKIPPED_ROWS}); absent if there are none`,
+    }),
 };
 
 /** The end of a page. */

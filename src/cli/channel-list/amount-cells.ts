@@ -8,6 +8,8 @@ const UNIT_WORD = new RegExp(`^${UNIT}$`);
 const SCALE =
   /^(?:k|m|mio|thousands?|millions?|[km]illi\w*|[km]sats?|bits?|[mµu]btc|usd|eur|gbp|dollars?|euros?|\p{Sc})$/u;
 const TERMS = /^(?:push\w*|remote|inbound|fees?|feerate|private|public|unannounced)$/;
+/** These English words are also codes of currencies. */
+const PLAIN_WORD = /^(?:all|top|try|cup|pen|bob|mad)$/;
 
 export const looksLikeAmount = (cell: string): boolean => cell.length <= 64 && NUMBER.test(cell);
 
@@ -39,7 +41,7 @@ export const termIn = (text: string): string | undefined => wordsOf(text).find((
 export function obstacleIn(heading: string): string | undefined {
   const words = wordsOf(heading).filter((word) => unitOfWord(word) === undefined);
   const isObstacle = (word: string): boolean =>
-    SCALE.test(word) || TERMS.test(word) || decimalsOf(word.toUpperCase()) !== undefined;
+    SCALE.test(word) || TERMS.test(word) || (!PLAIN_WORD.test(word) && decimalsOf(word.toUpperCase()) !== undefined);
   return words.find(isObstacle) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
 }
 
@@ -53,7 +55,7 @@ export function amountText(cell: string, unit: string, hasThousands: boolean): s
   let digits = withoutExponent(number);
   if (/^(?:sat(?:oshi)?s?)?$/i.test(suffix)) {
     // `100.000` stays, since it may be a hundred thousand.
-    digits = digits.replace(/(?<=[0-9])[.,]0{1,2}$|(?<=^[0-9]{4,})[.,]0+$/, '');
+    digits = digits.replace(/(?<=[0-9])[.,](?:0{1,2}|0{4,})$/, '');
     if (hasThousands) digits = digits.replace(/^([1-9][0-9]{0,2}),([0-9]{3})$/, '$1$2');
   }
   return `${digits} ${suffix}`;

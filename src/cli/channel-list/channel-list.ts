@@ -8,7 +8,7 @@ import { exitStatus, NotDoneError } from '../exit.ts';
 import { readNamedFile } from '../files.ts';
 import { satFromText } from '../verbs.ts';
 import { amountText, scaleIn, unitsIn } from './amount-cells.ts';
-import { columnsOf, entryOf, headingIndex, isData, type Columns } from './columns.ts';
+import { columnsOf, entryOf, headingIndex, ignoredHeadings, isData, type Columns } from './columns.ts';
 import { filledOf, rowOf, type Row } from './rows.ts';
 
 /** Somebody who gives only this has forgotten the amount, and means no file. */
@@ -57,6 +57,8 @@ function channelsOfFile(file: string, warn: Warn): Channel[] {
   if (heading === undefined)
     for (const { where, text } of titles.filter(hasCells))
       warn(`${where}: "${harmless(text)}" is read as a title, and opens no channel`);
+  for (const ignored of columns === undefined ? [] : ignoredHeadings(columns))
+    warn(`${file}: the column "${harmless(ignored)}" is ignored, so every row opens a channel`);
 
   const channels: Channel[] = [];
   for (const row of rows) {

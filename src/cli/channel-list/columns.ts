@@ -37,7 +37,9 @@ export function headingIndex(rows: readonly Row[]): number {
 export function columnsOf(row: Row): Columns {
   const { cells: headings } = row;
   const filled = filledOf(row);
-  const amounts = filled.filter((index) => AMOUNT.test(headings[index] ?? ''));
+  const matches = filled.filter((index) => AMOUNT.test(headings[index] ?? ''));
+  // A heading such as `btc node` names the nodes.
+  const amounts = matches.filter((index) => matches.length === 1 || !/(?:node|peer)s?$/i.test(headings[index] ?? ''));
   const amount = amounts.find((index) => termIn(headings[index] ?? '') === undefined) ?? amounts[0] ?? 0;
   const second = amounts.find((index) => index !== amount);
   const heading = headings[amount] ?? '';
@@ -55,6 +57,16 @@ export function columnsOf(row: Row): Columns {
   if (term !== undefined) throw unsupported(headings[term] ?? '');
   return { headings, node, amount, unit: unitsIn(heading)[0] };
 }
+
+/** Returns the headings of the columns that open no channel and are no remarks. One may say which rows are wanted. */
+export const ignoredHeadings = ({ headings, node, amount }: Columns): string[] =>
+  headings.filter(
+    (heading, index) =>
+      heading !== '' &&
+      index !== node &&
+      index !== amount &&
+      ![NOTE, UNIT, ...NODE].some((known) => known.test(heading)),
+  );
 
 const unsupported = (heading: string): InvalidArgumentError =>
   new InvalidArgumentError(

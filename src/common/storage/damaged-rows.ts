@@ -40,15 +40,31 @@ export function onDamagedRow(database: Database, listener: (row: DamagedRow) => 
   return () => void own.delete(listener);
 }
 
-/** Returns the result of `work`, and the names of the damaged rows that were skipped while it ran. */
+/**
+ * Returns the result of `work`, and the names of the damaged rows that were skipped while it ran. Other work may run
+ * meanwhile, so long work passes the `tables` that it reads.
+ */
 export async function notingSkipped<Value>(
   database: Database,
   work: () => Promise<Value>,
+  tables: RegExp = /^/,
 ): Promise<[value: Value, skipped: string[]]> {
   const skipped = new Set<string>();
-  const stop = onDamagedRow(database, (row) => void (row.isCorrected || skipped.add(row.name)));
+  const stop = onDamagedRow(database, ({ table, name, isCorrected }) => {
+    if (!isCorrected && tables.test(table)) skipped.add(name);
+  });
   try {
     return [await work(), [...skipped]];
+  } finally {
+    stop();
+  }
+}
+
+/** Like `notingSkipped`, for synchronous work. Adds the names to `skipped`. */
+export function addingSkipped<Value>(database: Database, skipped: Set<string>, work: () => Value): Value {
+  const stop = onDamagedRow(database, ({ name, isCorrected }) => void (isCorrected || skipped.add(name)));
+  try {
+    return work();
   } finally {
     stop();
   }

@@ -7,7 +7,7 @@ import { counted } from '../../common/text.ts';
 import { failed, ok, skipped, warning, type Finding } from './finding.ts';
 
 const RECOVER =
-  'replace the file with a backup, or stop the node and run `runnel doctor --recover-archive`, which keeps the original';
+  'stop the node and run `runnel doctor --recover-archive`, which keeps the original; a backup of the file may lack later lines';
 const AFTER_RECOVERY = 'lines of the damaged part may be missing or altered: compare with a backup, and check the disk';
 const CANNOT_READ = 'check its permissions and the disk; after a read error, use a backup or a copy made with ddrescue';
 const CANNOT_RECOVER = 'nothing was lost: make room on the disk or make the folder writable, and repeat the command';

@@ -17,10 +17,7 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
   ],
   [/^payments$/, 'ask the payee whether the payment arrived before you pay for the same thing again'],
   [/^invoices$/, 'the node refuses payments to this invoice; if it was open, send the payer a new one'],
-  [
-    /^circuits$/,
-    'if the forward is still in flight, its amount may be lost and the incoming channel may be force closed; otherwise nothing needs doing',
-  ],
+  [/^circuits$/, 'nothing needs doing: the node finishes the forward if it is in flight, and lists leave it out'],
   [
     /^(feed_|webhook_deliveries)/,
     'this event is not delivered: compare the records of your app with `runnel invoices` and `runnel payments`',

@@ -4,6 +4,9 @@ import { outputJson } from '../../api/output-json.ts';
 
 export const MONTH = /^\d{4}-\d\d$/;
 
+/** A line whose time is damaged goes to the file `0000-00`, so that it blocks no other. */
+export const knownMonth = (month: string): string => (MONTH.test(month) ? month : '0000-00');
+
 export interface ArchiveFiles {
   /** Adds text to the file of a month, such as `2026-03`. Once this returns, the text is on the disk. */
   append(month: string, text: string): void;
@@ -43,7 +46,7 @@ export const lineOf = (head: Omit<Line, 'data'>, schema: z.ZodType, view: unknow
 export function textsByMonth(lines: readonly Line[]): ReadonlyMap<string, string> {
   const months = new Map<string, string>();
   for (const { type, id, timeMs, data } of lines) {
-    const month = new Date(timeMs).toISOString().slice(0, 'YYYY-MM'.length);
+    const month = knownMonth(new Date(timeMs).toISOString().slice(0, 'YYYY-MM'.length));
     months.set(month, `${months.get(month) ?? ''}${JSON.stringify({ type, id, data })}\n`);
   }
   return months;

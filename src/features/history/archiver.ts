@@ -70,7 +70,11 @@ async function* entryPortions(node: Node, sums: ArchivedSums, endMs: number): As
   const books = await readBooks(node);
   while (sums.summedMs < endMs) {
     const period = { fromMs: sums.summedMs, endMs };
-    const [{ entries, nextMs = endMs }, skipped] = await notingSkipped(node.options.database, () => books.page(period));
+    const [{ entries, nextMs = endMs }, skipped] = await notingSkipped(
+      node.options.database,
+      () => books.page(period),
+      /^(?:payments|invoices|circuits)$/,
+    );
     // A page has all entries of a millisecond, so their numbers do not depend on where it begins.
     const numbers = new Map<number, number>();
     const lines = entryViews(node, entries).map((view) => {

@@ -4,7 +4,7 @@
  * in the outbox, or in the replica, whenever the leader's disk is lost.
  */
 import type { Database, Migration } from '../../common/storage/database.ts';
-import { MONTH } from './archive.ts';
+import { knownMonth } from './archive.ts';
 
 export const outboxMigrations: readonly Migration[] = [
   {
@@ -15,9 +15,6 @@ export const outboxMigrations: readonly Migration[] = [
 
 /** Stores lines of a month durably. It may get the same text again after a crash or a failover. */
 export type StoreLines = (month: string, text: string) => void | Promise<void>;
-
-/** The lines of a row whose month is damaged go to this file, so that the row blocks no other. */
-const UNKNOWN_MONTH = '0000-00';
 
 interface Row {
   readonly id: number;
@@ -43,7 +40,7 @@ export class Outbox {
   /** Removes each text once `store` has succeeded for it. */
   async drain(store: StoreLines, signal: AbortSignal): Promise<void> {
     for (let row = this.#oldest(); row !== undefined; row = this.#oldest()) {
-      await store(MONTH.test(row.month) ? row.month : UNKNOWN_MONTH, row.lines);
+      await store(knownMonth(row.month), row.lines);
       signal.throwIfAborted();
       this.#database.run('DELETE FROM archive_outbox WHERE id = ?', row.id);
     }

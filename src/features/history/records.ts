@@ -1,3 +1,4 @@
+/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { channelReader, forwardView } from '../../api/answers/payments/forwards-api.ts';
@@ -9,7 +10,6 @@ import { orderFields } from '../../api/contract/orders.ts';
 import { payment } from '../../api/contract/payments.ts';
 import { purchase, sale } from '../../api/contract/purchases.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
-/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
 import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import { substituteHashOf } from '../../lightning/payments/receiving/live-invoice.ts';
@@ -103,7 +103,7 @@ export function invoicePortions({ payments, orders, options: { database } }: Nod
         else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
         if (stored.state === 'paid' || stored.state === 'lost')
           archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data), {
-            paidMsat: paidMsatOf(record),
+            paidMsat: stored.state === 'lost' ? 0n : paidMsatOf(record),
             paidAtMs: record.paidAtMs,
           });
         if (stored.state === 'paid' && order !== undefined) archived.addOrder(order.orderId, hash);

@@ -144,6 +144,13 @@ export class WebhookStore {
 
   /** Makes the oldest deliveries due, and begins their backoff again. */
   resetBackoff(id: number, nowMs: number, limit: number): void {
+    // A replay can then make a damaged delivery again from the feed.
+    this.#database.run(
+      `DELETE FROM webhook_deliveries WHERE webhook_id = ? AND NOT ${SkippedRowids.NOT_SKIPPED}`,
+      id,
+      this.#skipped.parameter,
+    );
+    this.#skipped.clear();
     const sql = `UPDATE webhook_deliveries SET failures = 0, due_ms = MIN(due_ms, ?)
       WHERE rowid IN (SELECT rowid FROM webhook_deliveries WHERE webhook_id = ? ORDER BY event_id LIMIT ?)`;
     this.#database.run(sql, nowMs, id, limit);

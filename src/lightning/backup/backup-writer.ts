@@ -39,6 +39,7 @@ export interface BackupWriterOptions {
   readonly channels: () => Iterable<LiveChannel>;
   /** Returns the outgoing stream channels that are not fully closed. */
   readonly streams: () => readonly BackupStream[];
+  readonly damagedStreams: () => readonly number[];
   readonly nextChannelIndex: () => number;
   /** Returns a peer's known and advertised addresses, the most promising first. */
   readonly addressesOf: (nodeId: NodeId) => readonly string[];
@@ -75,6 +76,8 @@ export class BackupWriter {
   #hasNewAddress = false;
   #isDue = false;
   #hasFailed = false;
+  /** The entries of stream channels whose rows are damaged. They stay in the backup, which is the only way to a refund. */
+  #keptStreams: NonNullable<BackupContent['streams']> = [];
 
   constructor(options: BackupWriterOptions) {
     this.#options = options;
@@ -99,6 +102,8 @@ export class BackupWriter {
         const { channels, streams = [] } = decodeBackup(text, owner, live);
         const lost = [...channels, ...streams].filter((channel) => !isKnown(channel));
         if (lost.length > 0) throw notRestored(lost);
+        const damaged = streams.length === 0 ? [] : this.#options.damagedStreams();
+        this.#keptStreams = streams.filter(({ channelIndex }) => damaged.includes(channelIndex));
       } catch (error) {
         if (!(error instanceof BackupError) || error.code === 'backup_not_restored') throw error;
         aside = file?.setAside();
@@ -177,7 +182,7 @@ export class BackupWriter {
   /** Returns the current backup content. */
   content(): BackupContent {
     const { owner, clock, walletHeight, nextChannelIndex } = this.#options;
-    const streams = this.#options.streams();
+    const streams = [...this.#options.streams(), ...this.#keptStreams];
     // A backup that is made before `start` has finished must be complete too.
     if (!this.#hasListedAll) for (const channel of this.#options.channels()) this.note(channel);
     const listed = Array.from(this.#listed.values(), ({ entry }) => entry);

@@ -64,7 +64,7 @@ export interface BackupsOptions {
   readonly onWritten: (numChannels: number) => void;
   readonly channels: ChannelManager;
   readonly streams: Streams;
-  readonly streamStore: Pick<StreamStore, 'known'>;
+  readonly streamStore: Pick<StreamStore, 'known' | 'damaged'>;
   readonly wallet: Wallet;
   /** The gap limit to use if `Recovery.addressGap` is not set (default `RESTORE_GAP`). */
   readonly addressGap?: number;
@@ -114,6 +114,7 @@ export class Backups {
       randomBytes,
       channels: () => channels.all(),
       streams: () => options.streams.all().filter(isBackedUp).map(toBackup),
+      damagedStreams: () => options.streamStore.damaged(),
       nextChannelIndex: () => channels.nextIndex,
       addressesOf: (nodeId) => this.#addressesOf(nodeId),
       walletHeight: () => wallet.reports.firstHeight() ?? feed.tip?.height ?? this.#firstHeight,
@@ -356,7 +357,12 @@ export class Backups {
       .filter(({ channelIndex }) => channels.get(channelIndex) === undefined)
       .map(({ channelIndex, funding }) => ({ channelIndex, funding }));
     const live = [...channels.all()].filter(({ lifecycle }) => lifecycle !== 'opening').map(({ data }) => data);
-    return [...live, ...this.#ended, ...streamStore.known()];
+    // A damaged row must not look like a lost database. Its index is enough to recognize it.
+    const others = [...channels.endedIndexes(), ...streamStore.damaged()].map((channelIndex) => ({
+      channelIndex,
+      funding: undefined,
+    }));
+    return [...live, ...this.#ended, ...streamStore.known(), ...others];
   }
 
   #addressesOf(nodeId: NodeId): string[] {

@@ -2,9 +2,10 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { otherOpeningNamed } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/resolution/deadlines.ts';
-import { revokedNumberOf } from '../../../machines/channel/resolution/spending.ts';
+import { revokedNumberOf, unmatchedSats } from '../../../machines/channel/resolution/spending.ts';
 import { attemptsOf, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/funding-views.ts';
+import { type OutputHtlc } from '../../../machines/onchain/output.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { STEPS_PER_SLICE } from '../../common/runtime/slices.ts';
@@ -303,10 +304,16 @@ export class ChainFeed {
 
   #fundingSpent(channel: LiveChannel, transaction: Transaction, blockHeight: number, turn: Turn): void {
     const revoked = revokedNumberOf(channel.data, transaction);
-    const outputsSat = transaction.outs.map(({ value }) => value);
-    const pastHtlcs = revoked === undefined ? [] : this.#channels.pastHtlcs(channel.index, revoked, outputsSat);
+    const pastHtlcs = revoked === undefined ? [] : this.#pastHtlcs(channel, transaction, revoked);
     const spend = { transaction: transaction.toBuffer(), blockHeight, depth: 1 };
     notify(channel, { type: 'fundingSpent', ...spend, ...(pastHtlcs.length > 0 && { pastHtlcs }) }, turn);
+  }
+
+  #pastHtlcs({ index, data, htlcs }: LiveChannel, transaction: Transaction, revoked: number): OutputHtlc[] {
+    const found = this.#channels.pastHtlcs(index, revoked);
+    const missingSats = unmatchedSats(data, transaction, revoked, htlcs, found);
+    // Only damage leaves an output unmatched, so a peer cannot make us run this slow search.
+    return missingSats.length === 0 ? found : this.#channels.pastHtlcs(index, revoked, missingSats);
   }
 
   #disconnected({ height }: BlockRef, below: BlockRef, turn: Turn): void {

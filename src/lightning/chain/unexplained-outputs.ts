@@ -5,7 +5,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
-import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
+import { unmatchedOutputs } from '../../../machines/onchain/commitment-outputs.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
@@ -19,13 +19,10 @@ export interface UnexplainedOutput {
 export function unexplainedOutputs(data: ChannelData): UnexplainedOutput[] {
   const { ending, fundingSpend, outputs } = data;
   if (ending?.perCommitmentSecret === undefined || fundingSpend === undefined || isOwnRevoked(data)) return [];
-  const known = new Set(outputs.flatMap(({ outpoint, parent }) => (parent ? [] : (outpoint?.outputIndex ?? []))));
-  // We do not watch the peer's anchor. Any other output is worth more, since the lowest dust limit is 354 sat.
-  return Transaction.fromBuffer(fundingSpend.transaction).outs.flatMap(({ value }, index) =>
-    known.has(index) || value <= ANCHOR_SAT
-      ? []
-      : { outpoint: `${displayTxid(ending.txid)}:${index}`, amountSat: value },
-  );
+  return unmatchedOutputs(Transaction.fromBuffer(fundingSpend.transaction), outputs).map(({ index, amountSat }) => ({
+    outpoint: `${displayTxid(ending.txid)}:${index}`,
+    amountSat,
+  }));
 }
 
 /** Returns the message of the alarm, or undefined if every output is explained. */

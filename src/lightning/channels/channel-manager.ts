@@ -127,9 +127,9 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
    * Returns the resolved HTLCs that may have had an output in the given remote commitment. We need these HTLCs to build
    * a penalty transaction.
    */
-  pastHtlcs(channelIndex: number, commitmentNumber: number, outputsSat?: readonly Sat[]): OutputHtlc[] {
+  pastHtlcs(channelIndex: number, commitmentNumber: number, missingSats?: readonly Sat[]): OutputHtlc[] {
     const standing = this.get(channelIndex)?.htlcs;
-    const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber, outputsSat);
+    const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber, missingSats);
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
@@ -163,6 +163,11 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
   /** Allocates an index for a stream channel. Must be called within a turn. */
   takeIndex(): number {
     return this.#indexes.take();
+  }
+
+  /** Returns the indexes of all closed channels, including the damaged ones that `known` leaves out. */
+  endedIndexes(): number[] {
+    return this.#options.store.indexes('ended');
   }
 
   /** Returns all stored channels, including closed ones. */

@@ -142,10 +142,10 @@ export class HtlcStore {
    * We need the pending HTLCs because a single `revoke_and_ack` can both revoke the commitment and remove an HTLC. The
    * database still lists that HTLC as pending until the end of the turn.
    */
-  past(channelIndex: number, commitmentNumber: number, outputsSat: readonly Sat[] = []): OutputHtlc[] {
+  past(channelIndex: number, commitmentNumber: number, missingSats: readonly Sat[] = []): OutputHtlc[] {
     const sql = `SELECT * FROM htlcs WHERE channel_index = ? AND first_commitment <= ? AND state NOT IN (${UNSIGNED})`;
     const pending = this.#database.all<PendingRow>(sql, channelIndex, commitmentNumber);
-    return [...this.#past.of(channelIndex, commitmentNumber, outputsSat), ...pending.map(outputHtlcOf)];
+    return [...this.#past.of(channelIndex, commitmentNumber, missingSats), ...pending.map(outputHtlcOf)];
   }
 
   /**

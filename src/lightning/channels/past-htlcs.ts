@@ -4,7 +4,7 @@
  * for the lifetime of the channel. Once the journal is pruned, these rows are the only copy, so each has a checksum.
  */
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
-import { toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import type { Msat, Sat } from '../../../protocols/units.ts';
 import { ColumnsChecksum } from '../../common/storage/checksum.ts';
 import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
@@ -87,8 +87,8 @@ export class PastHtlcs {
     );
   }
 
-  /** Returns the HTLCs that may have had an output in a remote commitment. `outputsSat` are its outputs' values. */
-  of(channelIndex: number, commitmentNumber: number, outputsSat: readonly Sat[]): OutputHtlc[] {
+  /** Returns the HTLCs that may have had an output in a remote commitment. `missingSats` are unmatched outputs. */
+  of(channelIndex: number, commitmentNumber: number, missingSats: readonly Sat[]): OutputHtlc[] {
     const range = [channelIndex, commitmentNumber, commitmentNumber];
     const isInCommitment = (row: PastHtlcRow): boolean =>
       row.channel_index === channelIndex &&
@@ -97,15 +97,10 @@ export class PastHtlcs {
     const found = pastHtlcRows.all(this.#database, this.#database.all(`${SELECT} WHERE ${IN_COMMITMENT}`, ...range));
     // A flipped bit in the channel's index or in a commitment number hides the row from the query above. The row's amount
     // is then still right, so we also read the other rows that have the value of an output without an HTLC.
-    const unmatched = [...outputsSat];
-    for (const { amount_msat: amountMsat } of found) {
-      const place = unmatched.indexOf(toSatFloor(amountMsat));
-      if (place !== -1) unmatched.splice(place, 1);
-    }
     const sql = `${SELECT} WHERE rowid > ? AND amount_msat / 1000 IN (SELECT value FROM json_each(?))
       AND NOT (${IN_COMMITMENT}) ORDER BY rowid LIMIT ${ROWS_AT_ONCE}`;
-    for (let after: number | undefined = 0; after !== undefined;) {
-      const rows: StoredRow[] = this.#database.all(sql, after, `[${unmatched.join()}]`, ...range);
+    for (let after = missingSats.length > 0 ? 0 : undefined; after !== undefined;) {
+      const rows: StoredRow[] = this.#database.all(sql, after, `[${missingSats.join()}]`, ...range);
       found.push(...pastHtlcRows.all(this.#database, rows).filter(isInCommitment));
       after = rows[ROWS_AT_ONCE - 1]?.position;
     }

@@ -3,7 +3,7 @@ import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { BlockMovement } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { InvalidValue, type RowId } from '../../common/storage/damaged-rows.ts';
+import { InvalidValue, reportDamage, type RowId } from '../../common/storage/damaged-rows.ts';
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
 import { isHash } from '../../common/storage/row-reader.ts';
 import { feedMigrations } from './schema.ts';
@@ -132,7 +132,9 @@ export class MoneyFeed {
 
   /** Returns the oldest entries, without those of expired orders. */
   oldest(limit: number): FeedEntry[] {
-    return this.#options.database.all<EntryRow>('SELECT * FROM feed_events ORDER BY id LIMIT ?', limit).map(entryOf);
+    return this.#options.database
+      .all<EntryRow>('SELECT * FROM feed_events ORDER BY id LIMIT ?', limit)
+      .map((row) => this.#entryOf(row));
   }
 
   /** Deletes the first of the entries of `oldest`, once they are archived. The caller has opened the transaction. */
@@ -167,7 +169,7 @@ export class MoneyFeed {
 
   get(id: number): FeedEntry | undefined {
     const row = this.#options.database.get<EntryRow>(`SELECT * FROM ${BOTH_TABLES} WHERE id = ?`, id);
-    return row && entryOf(row);
+    return row && this.#entryOf(row);
   }
 
   /** Returns the first entries after an id. The page is empty only if no later entry matches. */
@@ -241,18 +243,26 @@ export class MoneyFeed {
 
   #between(after: number, upTo: number, filter: FeedFilter, order: 'ASC' | 'DESC', limit: number): FeedEntry[] {
     const sql = `SELECT * FROM ${rowsFor(filter)} WHERE id > ? AND id <= ? AND ${MATCHES} ORDER BY id ${order} LIMIT ?`;
-    return this.#options.database.all<EntryRow>(sql, after, upTo, ...parametersOf(filter), limit).map(entryOf);
+    return this.#options.database
+      .all<EntryRow>(sql, after, upTo, ...parametersOf(filter), limit)
+      .map((row) => this.#entryOf(row));
+  }
+
+  /** An id is at least its time in `IDS_PER_MS`. A damaged time in the future would keep all later events from the archive. */
+  #entryOf({ id, time_ms: timeMs, type, subject, amount_msat: amountMsat, snapshot }: EntryRow): FeedEntry {
+    const latestMs = Math.floor(id / IDS_PER_MS);
+    const isSound = timeMs >= 0 && timeMs <= latestMs;
+    if (!isSound) reportDamage(this.#options.database, rowIdOf({ id, type }), 'its time does not match its id', true);
+    return {
+      id,
+      timeMs: isSound ? timeMs : latestMs,
+      type,
+      subject,
+      amountMsat: amountMsat ?? undefined,
+      snapshot: snapshot ?? undefined,
+    };
   }
 }
-
-const entryOf = (row: EntryRow): FeedEntry => ({
-  id: row.id,
-  timeMs: row.time_ms,
-  type: row.type,
-  subject: row.subject,
-  amountMsat: row.amount_msat ?? undefined,
-  snapshot: row.snapshot ?? undefined,
-});
 
 export const rowIdOf = ({ id, type }: Pick<FeedEntry, 'id' | 'type'>): RowId => [
   type === ORDER_EXPIRED ? 'feed_expiries' : 'feed_events',

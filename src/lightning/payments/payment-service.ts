@@ -192,7 +192,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
       }
       if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
         throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
-      this.alternatives.check(plan.paymentHash);
+      this.alternatives.check(request.invoice);
       const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
       if (key !== undefined) this.#actors.keys.set(key, paymentHash);
       return paymentHash;
@@ -415,7 +415,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
     const paymentHash = paymentHashOf(invoice);
     if (this.alternatives.paidAmong([paymentHash]) !== undefined) return paymentHash;
-    this.alternatives.check(paymentHash);
+    this.alternatives.check(invoice);
     throw refusal;
   }
 

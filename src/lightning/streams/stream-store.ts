@@ -3,7 +3,7 @@ import { hexOf, txidOf } from '../../../protocols/hex.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import { toMsat, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
-import { checkedJsonRows, crcOf } from '../../common/storage/checksum.ts';
+import { checkedJsonRows, crcOf, type CheckedText } from '../../common/storage/checksum.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import { costSat } from './money.ts';
 import { isEnded, type Stream } from './stream.ts';
@@ -103,6 +103,12 @@ export class StreamStore {
       channelIndex,
       funding: terms.outpoint,
     }));
+  }
+
+  /** Returns the indexes of the stream channels whose rows are damaged. */
+  damaged(): number[] {
+    const rows = this.#database.all<CheckedText & { key_sat: bigint }>(SELECT);
+    return rows.flatMap((row) => (streamRows.ifSound(this.#database, row) === undefined ? Number(row.key_sat) : []));
   }
 
   save(stream: Stream): void {

@@ -3,7 +3,7 @@ import { sumOf } from '../../../protocols/units.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/features/all/node.ts';
-import type { ArchiveFiles, Line } from '../../../src/features/history/archive.ts';
+import { MONTH, type ArchiveFiles, type Line } from '../../../src/features/history/archive.ts';
 import { archiveBefore } from '../../../src/features/history/archiver.ts';
 import { answered, entriesOf, summaryOf } from './books.ts';
 
@@ -14,7 +14,8 @@ export class MemoryArchive implements ArchiveFiles {
   damage: string | undefined;
   readonly #texts: string[] = [];
 
-  append(_month: string, text: string): void {
+  append(month: string, text: string): void {
+    if (!MONTH.test(month)) throw new RangeError(`${month} is not a month`);
     this.beforeAppend();
     this.#texts.push(text);
   }

@@ -1,5 +1,6 @@
 /** Gives bob a row in every table, by using all of his features, and starts any number of meshes from that state. */
 import type { Transaction } from 'bitcoinjs-lib';
+import { expect, onTestFinished } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
 import { imageOf, restoreImage } from '../../../src/adapters/sqlite/database-image.ts';
 import { outputJson } from '../../../src/api/output-json.ts';
@@ -93,6 +94,27 @@ export class BusyMesh {
     this.mesh.chain.mine(blocks);
     await this.mesh.runFor(2_500);
   }
+}
+
+/** Starts a mesh in which bob has only his two channels. It ends with the test. */
+export async function meshOf(zeroFee = false): Promise<BusyMesh> {
+  const mesh = await Mesh.create({ seed: 'rows', nodes: ['alice', 'bob', 'carol'], isStrict: false, zeroFee });
+  onTestFinished(() => mesh.end());
+  const busy = new BusyMesh(mesh);
+  await restart(busy);
+  for (const peer of [busy.alice, busy.carol])
+    await mesh.outcome(mesh.openChannel(busy.bob, peer, 1_000_000n, { pushMsat: 500_000_000n }));
+  await busy.mine(6);
+  await mesh.runFor(5_000);
+  return busy;
+}
+
+/** Restarts bob. Each statement must change exactly one of his rows. */
+export async function restart({ mesh, bob }: BusyMesh, ...statements: readonly string[]): Promise<void> {
+  await mesh.outcome(bob.stop());
+  for (const sql of statements) expect(bob.database.run(sql).changes, sql).toBe(1);
+  bob.start();
+  await mesh.runFor(5_000);
 }
 
 export type BusyImage = Awaited<ReturnType<typeof busyImage>>;
@@ -294,7 +316,7 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO liquidity_nodes VALUES ('${peer}', ${nowMs}, 60000);
     INSERT INTO invoice_channels SELECT 0, created_ms, payment_hash FROM invoices WHERE state = 'paid' LIMIT 1;
     INSERT INTO success_actions SELECT 1, payment_hash, '{"tag":"message","message":"thanks"}' ${paid};
-    INSERT INTO payment_alternatives SELECT payment_hash, payment_hash ${paid};
+    INSERT INTO payment_alternatives SELECT payment_hash, payment_hash, payment_hash ${paid};
     INSERT INTO archived_orders SELECT substr(payment_hash, 1, 16), payment_hash ${paid};
     INSERT INTO archive_outbox VALUES (1, '2023-11', '{"type":"entry","id":"1.0","data":{}}' || char(10));
     INSERT INTO contributions VALUES ('any', 0, ${nowMs});

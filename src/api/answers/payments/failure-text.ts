@@ -109,7 +109,9 @@ function adviceOn({ route: { hops, blindedPath }, failure }: FailedAttempt, name
   const next = hops[index + 1];
   if (next === undefined) {
     const isInvoiceRefused = blindedPath !== undefined || code === 'incorrect_or_unknown_payment_details';
-    return isInvoiceRefused ? 'Ask the payee for a new invoice' : 'Try again later';
+    return isInvoiceRefused
+      ? 'Ask the payee whether the invoice was paid, and if not, for a new invoice'
+      : 'Try again later';
   }
   if (code === 'channel_disabled' || code === 'unknown_next_peer')
     return `Try again when ${nameOf(next.nodeId)} is online`;

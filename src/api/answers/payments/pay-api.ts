@@ -106,10 +106,11 @@ export function keyOf(
  * token is not passed off as the caller's own, since that token could have made up a URI with the same invoice.
  */
 function earlierPayment({ payments }: ApiNode, search: WaySearch, tokenId?: number): PaymentRecord | undefined {
-  const own = search.requestHashes();
+  const invoices = search.ownInvoices();
+  const own = invoices.map(paymentHashOf);
   const paymentHash = payments.alternatives.paidAmong([
     ...own,
-    ...own.flatMap((hash) => payments.alternatives.of(hash)),
+    ...invoices.flatMap((invoice) => payments.alternatives.of(invoice)),
   ]);
   if (paymentHash === undefined) return undefined;
   const payment = payments.getPayment(paymentHash);
@@ -164,7 +165,7 @@ async function estimate(node: ApiNode, { invoice, amountMsat: givenMsat, isNew }
   const paymentHash = paymentHashOf(invoice);
   const { amountMsat, payee, description, search } = await inTurnApi.command(() => {
     // This comes before the expiry, which would invite the payer to ask for another invoice and pay again.
-    node.payments.alternatives.check(paymentHash);
+    node.payments.alternatives.check(invoice);
     if (node.payments.alternatives.paidAmong([paymentHash]) !== undefined) throw paidBefore(isNew);
     return inTurnApi.plan(defined({ invoice, amountMsat: givenMsat, maxFeeMsat }));
   });

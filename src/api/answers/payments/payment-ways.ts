@@ -41,12 +41,17 @@ export class WaySearch {
   readonly #link: LinkWays | undefined;
   /** Every way must cost this much: the caller's amount, or else the price of the first way. */
   readonly #amountMsat: Msat | undefined;
+  /** The number of the URI's ways that this call has begun. */
+  #reached = 0;
 
   /** `request` has been cleaned by `requestIn`. */
   constructor(node: ApiNode, request: string, terms: Terms) {
     const { clock } = node.options;
     const deadlineMs = clock.now() + (terms.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS) * 1_000;
-    this.ways = new Ways(() => (terms.hangup?.hasHappened === true ? 0 : (deadlineMs - clock.now()) / 1_000));
+    this.ways = new Ways(
+      () => (deadlineMs - clock.now()) / 1_000,
+      () => terms.hangup?.hasHappened === true,
+    );
     this.#node = node;
     this.#request = request;
     this.#terms = terms;
@@ -57,17 +62,20 @@ export class WaySearch {
     this.#amountMsat = terms.amountMsat ?? (typeof price === 'bigint' ? price * items : undefined);
   }
 
-  /** Returns the payment hashes of a URI's own invoices. An invoice for another amount is no way of this request. */
-  requestHashes(): Uint8Array[] {
-    return (this.#link?.codes ?? []).filter(isInvoice).flatMap((invoice, index) => {
-      if (index > 0 && (priceOf(invoice) ?? this.#amountMsat) !== this.#amountMsat) return [];
-      try {
-        return [paymentHashOf(invoice)];
-      } catch (error) {
-        if (error instanceof RunnelError) return [];
-        throw error;
-      }
-    });
+  /** Returns those of a URI's first `count` ways that are invoices. One for another amount is no way of this request. */
+  ownInvoices(count = Infinity): string[] {
+    return (this.#link?.codes ?? [])
+      .slice(0, count)
+      .filter(isInvoice)
+      .filter((invoice, index) => {
+        if (index > 0 && (priceOf(invoice) ?? this.#amountMsat) !== this.#amountMsat) return false;
+        try {
+          return paymentHashOf(invoice).length > 0;
+        } catch (error) {
+          if (error instanceof RunnelError) return false;
+          throw error;
+        }
+      });
   }
 
   /** Calls `use` with the invoice of each way, until it returns. `use` must not throw while its payment may succeed. */
@@ -76,7 +84,8 @@ export class WaySearch {
     for (let found = await this.#first(); ; found = await ways.next()) {
       try {
         const candidate = await this.#candidateOf(found);
-        if (!ways.isFirst) this.#node.payments.alternatives.add(this.requestHashes(), paymentHashOf(candidate.invoice));
+        // Only ways that were tried are linked. Otherwise a payee could list somebody else's invoice, to mark it as paid.
+        if (!ways.isFirst) this.#node.payments.alternatives.add(this.ownInvoices(this.#reached), candidate.invoice);
         return await use(candidate);
       } catch (error) {
         // The caller's amount contradicts the URI's invoice. Another way would pay what may be a typing error.
@@ -94,7 +103,7 @@ export class WaySearch {
     for (const [index, code] of codes.entries()) {
       const name = wayName(code);
       if (index > 0 && this.#amountMsat === undefined) ways.skip(name, 'it is tried only if you specify the amount');
-      else ways.add({ name, find: (seconds) => this.#find(code, seconds) });
+      else ways.add({ name, find: (seconds) => this.#find(code, index, seconds) });
     }
     if (address !== undefined) ways.skip('the bitcoin address', ON_CHAIN);
     return ways.next();
@@ -104,7 +113,8 @@ export class WaySearch {
     return this.ways.isFirst ? this.#terms : { ...this.#terms, amountMsat: this.#amountMsat };
   }
 
-  async #find(code: string, seconds: number | undefined): Promise<Resolved> {
+  async #find(code: string, index: number, seconds: number | undefined): Promise<Resolved> {
+    this.#reached = index + 1;
     if (kindOf(code) === 'lnurl') return this.#resolve(code, seconds);
     return kindOf(code) === 'offer' ? { offer: code } : { invoice: code, isPublished: true };
   }

@@ -23,13 +23,15 @@ export const ON_CHAIN = 'only `runnel withdraw` pays on chain';
 /** Hands out the ways of one request in order, each only after the previous one has failed for good. */
 export class Ways {
   readonly #secondsLeft: () => number;
+  readonly #isAbandoned: () => boolean;
   readonly #waiting: Way[] = [];
   readonly #failures: (readonly [name: string, error: RunnelError])[] = [];
   readonly #skipped: (readonly [name: string, cause: string])[] = [];
   #currentName = '';
   #isExhausted = false;
 
-  constructor(secondsLeft: () => number = () => Infinity) {
+  constructor(secondsLeft: () => number = () => Infinity, isAbandoned: () => boolean = () => false) {
+    this.#isAbandoned = isAbandoned;
     this.#secondsLeft = secondsLeft;
   }
 
@@ -70,7 +72,7 @@ export class Ways {
   /** Returns the next way's invoice or offer. If there is none, throws the first way's error, with all causes. */
   async next(): Promise<Resolved> {
     for (let way = this.#waiting.shift(); way !== undefined; way = this.#waiting.shift()) {
-      if (!this.isFirst && this.#secondsLeft() <= 0) {
+      if (!this.isFirst && (this.#secondsLeft() <= 0 || this.#isAbandoned())) {
         this.skip(way.name, 'no time was left to try it');
         continue;
       }

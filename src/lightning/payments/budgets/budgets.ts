@@ -38,7 +38,7 @@ export type DayLimits = Pick<PurchaseTerms, 'perDayMsat' | 'perHostDayMsat'>;
 export interface BudgetsOptions {
   readonly tokens: Spenders;
   readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince' | 'allowances'>;
-  readonly store: Pick<PaymentStore, 'charges'>;
+  readonly store: Pick<PaymentStore, 'charges' | 'damagedMsat'>;
   /** The payments in flight, and those that have ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
@@ -129,7 +129,7 @@ export class Budgets {
   spentMsat({ id, budget }: Omit<Spender, 'name'>): Msat {
     const { store, live, clock, lockedSince } = this.#options;
     const sinceMs = budget === undefined ? 0 : Math.max(0, clock.now() - periodsMs[budget.per]);
-    let spentMsat = store.charges.since(id, sinceMs) + lockedSince(id, sinceMs);
+    let spentMsat = store.charges.since(id, sinceMs) + store.damagedMsat({ tokenId: id }) + lockedSince(id, sinceMs);
     for (const payment of live()) {
       if (payment.tokenId === id) spentMsat += liveCharge(payment);
     }

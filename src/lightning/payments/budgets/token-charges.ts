@@ -1,6 +1,7 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { Archived } from '../storage/archived.ts';
+import { costOfPayments } from '../storage/payment-costs.ts';
 
 /** The total cost of all payments that one API token completed after `sinceMs`. */
 interface Window {
@@ -57,15 +58,11 @@ export class TokenCharges {
   }
 
   #between(tokenId: number, afterMs: number, untilMs: number): Msat {
-    const sums = this.#database.get<{ charged_msat: Msat | null }>(
-      'SELECT SUM(charged_msat) AS charged_msat FROM payments WHERE token_id = ? AND finished_ms > ? AND finished_ms <= ?',
-      tokenId,
-      afterMs,
-      untilMs,
-    );
+    const rows = 'token_id = ? AND finished_ms > ? AND finished_ms <= ?';
+    const chargedMsat = costOfPayments(this.#database, 'charged_msat', rows, tokenId, afterMs, untilMs);
     // Add the archived payments only for a lifetime budget (the period `total`), whose window starts at time 0.
     const isTotal = afterMs === 0 && untilMs > 0;
     const archivedMsat = isTotal ? new Archived(this.#database).total('charges', tokenId).amountMsat : 0n;
-    return (sums?.charged_msat ?? 0n) + archivedMsat;
+    return chargedMsat + archivedMsat;
   }
 }

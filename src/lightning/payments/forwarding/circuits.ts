@@ -55,7 +55,6 @@ export class Circuits {
    * to respond within the same turn.
    */
   readonly #asking = new Set<LiveCircuit>();
-  #damaged: ReadonlySet<string> = new Set();
 
   constructor(options: CircuitsOptions) {
     this.#options = options;
@@ -94,8 +93,6 @@ export class Circuits {
 
   /** Handles an `htlcReceived` notice that is replayed after a restart. Returns false if the HTLC has no circuit. */
   received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
-    // The outgoing HTLC of a damaged circuit may be pending, so we must neither forward again nor fail back.
-    if (this.#damaged.has(htlcKey(htlc))) return true;
     const circuit = this.#byIncoming.get(htlcKey(htlc));
     if (circuit?.actor.state === 'held') circuit.request ??= readAgain();
     else if (circuit !== undefined) circuit.readAgain = readAgain;
@@ -220,9 +217,7 @@ export class Circuits {
   }
 
   #load(): void {
-    const { circuits, damaged } = this.#options.store.live();
-    this.#damaged = new Set(damaged.map(htlcKey));
-    for (const row of circuits) {
+    for (const row of this.#options.store.live()) {
       const { incoming, outgoing } = row.data;
       const circuit = restoredCircuit(row, this.queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
       this.#byIncoming.set(circuit.key, circuit);

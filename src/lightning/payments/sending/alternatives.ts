@@ -1,6 +1,8 @@
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
 import { paidAnotherWay, stillInFlight } from '../errors.ts';
+import { paymentHashOf } from './payable.ts';
 import type { PaymentSender } from './payment-sender.ts';
 
 export const alternativeMigrations: readonly Migration[] = [
@@ -8,11 +10,12 @@ export const alternativeMigrations: readonly Migration[] = [
     name: 'invoices that pay the same request',
     sql: `
           CREATE TABLE payment_alternatives (
+            invoice_digest BLOB NOT NULL,
+            request_digest BLOB NOT NULL,
             payment_hash BLOB NOT NULL,
-            request_hash BLOB NOT NULL,
-            PRIMARY KEY (payment_hash, request_hash)
+            PRIMARY KEY (invoice_digest, request_digest)
           ) STRICT, WITHOUT ROWID;
-          CREATE INDEX payment_alternatives_by_request ON payment_alternatives (request_hash);
+          CREATE INDEX payment_alternatives_by_request ON payment_alternatives (request_digest);
         `,
   },
 ];
@@ -36,12 +39,13 @@ export class Alternatives {
     this.#hasAny = database.get('SELECT 1 FROM payment_alternatives LIMIT 1') !== undefined;
   }
 
-  /** Stores that `paymentHash` pays a request. `requestHashes` are the payment hashes of the request's own invoices. */
-  add(requestHashes: readonly Uint8Array[], paymentHash: Uint8Array): void {
-    for (const requestHash of requestHashes) {
+  /** Stores that `invoice` pays a request. `ownInvoices` are the invoices that the request itself contains. */
+  add(ownInvoices: readonly string[], invoice: string): void {
+    for (const own of ownInvoices) {
       this.#hasAny = true;
-      for (const each of [...requestHashes, paymentHash])
-        this.#database.run('INSERT OR IGNORE INTO payment_alternatives VALUES (?, ?)', each, requestHash);
+      const sql = 'INSERT OR IGNORE INTO payment_alternatives VALUES (?, ?, ?)';
+      for (const each of [...ownInvoices, invoice])
+        this.#database.run(sql, digestOf(each), digestOf(own), paymentHashOf(each));
     }
   }
 
@@ -55,17 +59,20 @@ export class Alternatives {
   }
 
   /** Throws `PaymentError` if another way of the invoice's request is paid or in flight. */
-  check(paymentHash: Uint8Array): void {
-    const paid = this.paidAmong(this.of(paymentHash));
+  check(invoice: string): void {
+    const paid = this.paidAmong(this.of(invoice));
     if (paid !== undefined) throw paidAnotherWay(hexOf(paid));
   }
 
   /** Returns the payment hashes of an invoice's alternatives. */
-  of(paymentHash: Uint8Array): Uint8Array[] {
+  of(invoice: string): Uint8Array[] {
     if (!this.#hasAny) return [];
     const sql = `SELECT DISTINCT other.payment_hash FROM payment_alternatives own
-      JOIN payment_alternatives other USING (request_hash)
-      WHERE own.payment_hash = ? AND other.payment_hash != own.payment_hash`;
-    return this.#database.all<{ payment_hash: Uint8Array }>(sql, paymentHash).map((row) => row.payment_hash);
+      JOIN payment_alternatives other USING (request_digest)
+      WHERE own.invoice_digest = ? AND other.payment_hash != own.payment_hash`;
+    return this.#database.all<{ payment_hash: Uint8Array }>(sql, digestOf(invoice)).map((row) => row.payment_hash);
   }
 }
+
+/** Identifies an invoice. Its payment hash would not do, since anybody can put that hash into an invoice of their own. */
+const digestOf = (invoice: string): Uint8Array => sha256(new TextEncoder().encode(invoice.toLowerCase()));

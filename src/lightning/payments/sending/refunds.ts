@@ -26,7 +26,7 @@ export interface RefundRequest extends PaymentLimits {
 export interface RefundsOptions {
   readonly payer: Payer;
   readonly invoices: Pick<InvoiceStore, 'get' | 'archived'>;
-  readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
+  readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat' | 'damagedMsat'>;
   /** Returns all payments that are in flight or that ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
   /** Returns the fee that an LSP deducted when the invoice was paid. */
@@ -130,7 +130,10 @@ export class Refunds {
     const key = hashKey(paymentHash);
     if (invoice === undefined || (tokenId !== undefined && invoice.tokenId !== tokenId)) {
       const what = tokenId === undefined ? 'no invoice has' : 'this token made no invoice with';
-      const archived = invoice === undefined ? this.#options.invoices.archived.errorFor(['invoice'], key) : undefined;
+      const archived =
+        invoice === undefined
+          ? this.#options.invoices.archived.errorFor(['invoice'], key, tokenId === undefined)
+          : undefined;
       throw archived ?? new PaymentError('invoice_unknown', `${what} the payment hash ${key}`, { paymentHash: key });
     }
     if (invoice.state === 'paid') return invoice;
@@ -164,7 +167,8 @@ export class Refunds {
   }
 
   #refundedMsat(invoiceHash: Uint8Array): Msat {
-    let refundedMsat = this.#options.payments.refundedMsat(invoiceHash, 'ended');
+    const { payments } = this.#options;
+    let refundedMsat = payments.refundedMsat(invoiceHash, 'ended') + payments.damagedMsat({ refundOf: invoiceHash });
     for (const payment of this.#options.live()) {
       const { state, data } = payment.actor;
       if (payment.refundOf !== undefined && equals(payment.refundOf, invoiceHash))

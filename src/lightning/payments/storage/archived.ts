@@ -96,7 +96,7 @@ export class Archived {
    * Returns the error that reports a record as archived, or undefined if there is no such record. Every call that finds
    * no invoice or payment asks here before it reports the hash as unknown. `digits` is a payment hash or its prefix.
    */
-  errorFor(kinds: readonly string[], digits: string): PaymentError | undefined {
+  errorFor(kinds: readonly string[], digits: string, showsAmount = true): PaymentError | undefined {
     const range = ['0', 'f'].map((digit) => startOf(bytesOf(digits.padEnd(HASH_DIGITS, digit))));
     const find = <Row extends object>(kind: 'invoice' | 'payment'): Row | undefined =>
       kinds.includes(kind)
@@ -104,8 +104,11 @@ export class Archived {
         : undefined;
     const sale = find<SaleRow>('invoice');
     if (sale === undefined) return find('payment') && paymentArchived(digits);
+    // Callers take `archived` for proof of payment, so an invoice whose HTLCs were lost must not have that detail.
+    const lost = `the invoice ${digits} lost its payment on chain, and its record is ${IN_ARCHIVE}`;
+    if (sale.paid_msat === 0n) return new PaymentError('invoice_unknown', lost, { paymentHash: digits });
     const paid = { paidMsat: sale.paid_msat ?? undefined, paidAtMs: sale.paid_ms ?? undefined };
-    return archivedError('invoice_unknown', digits, 'invoice', 'was paid', paid);
+    return archivedError('invoice_unknown', digits, 'invoice', 'was paid', showsAmount ? paid : {});
   }
 
   addPayment(paymentHash: Uint8Array): void {
@@ -142,7 +145,12 @@ export class Archived {
   /** Returns a total over archived records. If `subject` is given, the total covers only that API token or channel. */
   total(name: TotalName, subject?: number): ArchivedTotal {
     const sql = 'SELECT * FROM archived_totals WHERE name = ? AND subject = COALESCE(?, subject)';
-    const rows = totalRows.all(this.#database, this.#database.all(sql, name, subject));
+    const stored = this.#database.all<never>(sql, name, subject);
+    // A budget must not start again because its total is damaged.
+    const rows =
+      name === 'charges'
+        ? stored.map((row) => totalRows.one(this.#database, row))
+        : totalRows.all(this.#database, stored);
     const total = rows.reduce((sum, row) => sum + row.total, 0);
     return { total, amountMsat: sumOf(rows.map((row) => row.amount_msat)) };
   }

@@ -1,4 +1,4 @@
-import { type CircuitData, type CircuitFailure, type HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
+import { type CircuitData, type CircuitFailure } from '../../../../machines/forwarding/circuit.ts';
 import { forwardingMachine, type CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { Msat } from '../../../../protocols/units.ts';
@@ -95,16 +95,10 @@ export class CircuitStore {
     return row && circuitRows.one(this.#database, row);
   }
 
-  /** Returns the unfinished circuits, and the incoming HTLCs of the unfinished circuits whose rows are damaged. */
-  live(): { readonly circuits: readonly StoredCircuit[]; readonly damaged: readonly HtlcLocation[] } {
+  /** Returns the unfinished circuits. A damaged one must not be skipped, or its incoming HTLC would never be claimed. */
+  live(): StoredCircuit[] {
     const rows = this.#database.all<CircuitRow>('SELECT * FROM circuits WHERE finished_ms IS NULL ORDER BY +rowid');
-    const circuits = rows.map((row) => circuitRows.ifSound(this.#database, row));
-    return {
-      circuits: circuits.filter((circuit) => circuit !== undefined),
-      damaged: rows
-        .filter((_, place) => circuits[place] === undefined)
-        .map((row) => ({ channelIndex: row.incoming_channel, id: row.incoming_htlc_u64 })),
-    };
+    return rows.map((row) => circuitRows.ifSound(this.#database, row) ?? salvaged(row));
   }
 
   /** Finds a failed circuit by its outgoing HTLC. */
@@ -291,6 +285,18 @@ export const circuitRows = new RowReader<CircuitRow, StoredCircuit>({
   formats: { state: stateOf(forwardingMachine) },
   decode: fromRow,
 });
+
+/**
+ * Makes a circuit from a damaged row. The state follows from the other columns, and the channels repeat their notices
+ * after a restart. In the state `offering`, the circuit looks for its outgoing HTLC, and fails if there is none.
+ */
+function salvaged(row: CircuitRow): StoredCircuit {
+  const { data, ...circuit } = fromRow({ ...row, failure: null });
+  if (row.preimage !== null) return { ...circuit, data, state: 'settling' };
+  if (row.failure === null) return { ...circuit, data, state: row.outgoing_htlc_u64 === null ? 'offering' : 'offered' };
+  const failure: CircuitFailure = { by: 'us', failure: { type: 'temporary_node_failure' } };
+  return { ...circuit, data: { ...data, failure }, state: 'failing' };
+}
 
 function readFailure(text: string): CircuitFailure {
   const failure = decodeJson(text) as CircuitFailure;

@@ -2,7 +2,7 @@ import { concat } from 'uint8arrays';
 import type { PaymentState } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentData, PaymentPart, PaymentPurpose } from '../../../../machines/payment/payment.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
-import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import { crcOf } from '../../../common/storage/checksum.ts';
 import { u64, type Database, type SqlParameter } from '../../../common/storage/database.ts';
 import type { PayeeDetails } from '../../routing/hop-payloads.ts';
@@ -15,6 +15,7 @@ import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
 import { Archived } from './archived.ts';
 import { endedSearchText, findingsText, invoiceText, PAID_PART, routeText } from './compact-texts.ts';
 import { readPage, type Condition } from './list-page.ts';
+import { costOfPayments } from './payment-costs.ts';
 import { IS_PAYMENT, paymentRows, type PaymentRow } from './payment-rows.ts';
 import { storedText } from './schema.ts';
 
@@ -123,6 +124,7 @@ export class PaymentStore {
   readonly charges: TokenCharges;
   readonly archived: Archived;
   readonly #database: Database;
+  #damaged: readonly Uint8Array[] | undefined;
 
   constructor(database: Database) {
     this.#database = database;
@@ -210,12 +212,25 @@ export class PaymentStore {
 
   /** Returns the total cost of an invoice's refunds. Pass `'ended'` to exclude the refunds that are still in flight. */
   refundedMsat(invoiceHash: Uint8Array, which: 'all' | 'ended'): Msat {
-    const sums = this.#database.get<{ refunded_msat: Msat }>(
-      `SELECT COALESCE(SUM(refunded_msat), 0) AS refunded_msat FROM payments
-         WHERE refunded_invoice = ?${which === 'all' ? '' : ' AND finished_ms IS NOT NULL'}`,
-      invoiceHash,
+    const rows = `refunded_invoice = ?${which === 'all' ? '' : ' AND finished_ms IS NOT NULL'}`;
+    return costOfPayments(this.#database, 'refunded_msat', rows, invoiceHash);
+  }
+
+  /**
+   * Returns what the damaged payments in flight may cost a token or an invoice's refunds. Such a payment is not loaded
+   * and never finishes, but it may have been paid, so a limit must count it.
+   */
+  damagedMsat(of: { readonly tokenId: number } | { readonly refundOf: Uint8Array }): Msat {
+    this.#damaged ??= this.damagedInFlight();
+    const [column, owner, value] =
+      'tokenId' in of
+        ? (['charged_msat', 'token_id', of.tokenId] as const)
+        : (['refunded_msat', 'refunded_invoice', of.refundOf] as const);
+    return sumOf(
+      this.#damaged.map((hash) =>
+        costOfPayments(this.#database, column, `payment_hash = ? AND ${owner} = ?`, hash, value),
+      ),
     );
-    return sums?.refunded_msat ?? 0n;
   }
 
   /** Lists payments, optionally filtered by API token. */

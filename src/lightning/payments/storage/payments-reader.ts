@@ -1,4 +1,5 @@
 import type { Msat } from '../../../../protocols/units.ts';
+import { unlessDamaged } from '../../../common/storage/damaged-rows.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { HopPayload } from '../../routing/hop-payloads.ts';
 import { SuccessActions } from '../addresses/success-actions.ts';
@@ -170,7 +171,7 @@ export class PaymentsReader {
   protected completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
     const labelled = this.withLabel('invoice', invoice);
     if (invoice.receivedMsat === undefined) return labelled;
-    const refundedMsat = this.stores.payments.refundedMsat(invoice.paymentHash, 'all');
+    const refundedMsat = unlessDamaged(() => this.stores.payments.refundedMsat(invoice.paymentHash, 'all')) ?? 0n;
     return refundedMsat === 0n ? labelled : { ...labelled, refundedMsat };
   }
 

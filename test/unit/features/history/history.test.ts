@@ -341,7 +341,10 @@ describe('archiving', () => {
     const [first, last] = (await bob.feed({ after: 0, types: ['invoice.paid'] })).events.map(({ id }) => id);
     // The node has not loaded this webhook, which therefore takes nothing.
     const { database } = host.simulated('bob');
-    database.run("INSERT INTO webhooks (url, secret, created_ms, cursor) VALUES ('https://a.example', x'00', 0, ?)", first);
+    database.run(
+      "INSERT INTO webhooks (url, secret, created_ms, cursor) VALUES ('https://a.example', x'00', 0, ?)",
+      first,
+    );
     await archive('bob');
     expect((await bob.feed({ after: first })).events).toMatchObject([{ id: last, data: { status: 'paid' } }]);
     database.run('DELETE FROM webhooks');

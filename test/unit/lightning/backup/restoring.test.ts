@@ -317,27 +317,28 @@ describe('the restore from peer storage', () => {
 
   it('restores one backup after the other, and raises an alarm for one that fails', async () => {
     const { take, scans, states, alarms, restorer } = setUp();
-    await take('a');
-    await take('b');
-    await take('c');
+    await take('02'.padEnd(66, 'a'));
+    await take('02'.padEnd(66, 'b'));
+    await take('02'.padEnd(66, 'c'));
     expect(states()).toEqual(['scanning', 'waiting', 'waiting']);
     scans[0].fail(new Error('the block is pruned'));
     await settled();
     await scans[1].reach(480);
     expect([restorer.scannedHeight, alarms.raised]).toEqual([
       480,
-      { 'restore_failed a': expect.stringContaining('pruned') },
+      { [`restore_failed ${'02'.padEnd(66, 'a')}`]: expect.stringContaining('pruned') },
     ]);
     await scans[1].reach(500);
-    await take('d', { ...content, channels: [backupChannel('alice', 6)] });
+    await take('02'.padEnd(66, 'd'), { ...content, channels: [backupChannel('alice', 6)] });
     expect([states(), scans.length]).toEqual([['failed', 'done', 'done', 'scanning'], 3]);
   });
 
   it('needs no rescan for backups that a larger one covers', async () => {
     const { take, scans, states } = setUp();
     const more = [6, 7, 8].map((index) => backupChannel('alice', index));
-    await take('a');
-    for (const count of [1, 2, 3]) await take(`b${count}`, { ...content, channels: more.slice(0, count) });
+    await take('02'.padEnd(66, 'a'));
+    for (const count of [1, 2, 3])
+      await take('03'.padEnd(66, String(count)), { ...content, channels: more.slice(0, count) });
     await scans[0].reach(500);
     await scans[1].reach(500);
     expect([states(), scans.length]).toEqual([['done', 'done', 'done', 'done'], 2]);

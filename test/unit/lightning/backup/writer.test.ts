@@ -48,6 +48,7 @@ function setUp(file = new FakeBackupFile()) {
   const problems: unknown[] = [];
   const writer = new BackupWriter({
     streams: () => [],
+    damagedStreams: () => [],
     file,
     owner,
     clock: new VirtualClock(1_000),

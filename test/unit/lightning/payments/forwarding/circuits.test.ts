@@ -34,7 +34,7 @@ function setUp(slots = 483) {
   const world = fake({ paused: [], awaited: [], barred: [], offered: [], mustRejectHtlc: false });
   const [done, notices]: [string[], Fake[]] = [[], []];
   const store = fakeRows(({ data }) => htlcKey(data.incoming));
-  store.live = () => ({ circuits: store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded'), damaged: [] });
+  store.live = () => store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded');
   store.failedByOutgoingHtlc = (_: number, id: bigint) =>
     store.inStates('failed').find(({ data }: Fake) => data.outgoing.id === id);
   const offers: Fake[] = [];

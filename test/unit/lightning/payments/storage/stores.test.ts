@@ -71,7 +71,10 @@ describe('the stored invoices', () => {
           isTemporary: isSet,
           isHidden: isSet,
           customRecords,
-          ...(isSet && { preimage: filled(2), price: { currency: 'EUR', amount: '2', rate: '90000', source: 'fixed', timeMs: 1 } }),
+          ...(isSet && {
+            preimage: filled(2),
+            price: { currency: 'EUR', amount: '2', rate: '90000', source: 'fixed', timeMs: 1 },
+          }),
         };
         const invoice = save(number, 'open', { isHold: isSet }, rest);
         expect(invoices.get(hashOf(number))).toEqual(invoice);
@@ -309,9 +312,6 @@ describe('the compact texts', () => {
       details: detailsOf(0),
       request: { payee: PAYEE, amountMsat: 9n, ...limits, circular: true, blindedPaths: [{ index: 1 }] },
     });
-    expect([readSearch('{}', PAYEE, 9n).details, readSearch('{"request":{}}', PAYEE, 9n).maxParts]).toEqual([
-      {},
-      1,
-    ]);
+    expect([readSearch('{}', PAYEE, 9n).details, readSearch('{"request":{}}', PAYEE, 9n).maxParts]).toEqual([{}, 1]);
   });
 });
