@@ -70,6 +70,12 @@ const known: readonly {
   },
   { code: /^postgres_/, kind: 'unavailable' },
   { code: /^storage_/, kind: 'unavailable' },
+  // In these cases bitcoind has responded, and the message itself says what to do.
+  {
+    code: /^chain_unavailable$/,
+    message: / (refuses this node|is still starting|does not accept the credentials): /,
+    kind: 'unavailable',
+  },
   {
     code: /^(chain_unavailable|chain_answer)$/,
     kind: 'unavailable',

@@ -14,7 +14,7 @@ import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress } from './follow.ts';
 import type { Surroundings } from './main.ts';
 import { feeShare } from './render/wallet.ts';
-import { warningOfSkippedRows } from './skipped-rows.ts';
+import { warningOfSkippedRows, withoutSkipped } from './skipped-rows.ts';
 import { spendingOnce } from './spend-once.ts';
 import { commandOf, render } from './topics.ts';
 import type { VerbCall } from './verbs.ts';
@@ -50,7 +50,7 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
     print(name, output, aliases) {
       const text = asJson
         ? json(z.encode(contract[name].output as z.ZodType, output))
-        : render(name, output, verbose, aliases);
+        : render(name, withoutSkipped(output), verbose, aliases);
       const evidence = asked.options.why === true && !asJson ? command.evidence?.(output) : undefined;
       surroundings.out(`${text}${evidence ?? ''}\n`);
       call.warned(output);

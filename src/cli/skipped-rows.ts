@@ -22,3 +22,9 @@ export function warningOfSkippedRows(client: Client, note: (text: string) => voi
   ]);
   return { ...client, ...Object.fromEntries(wrapped) } as Client;
 }
+
+/** Takes the skipped rows out of a list's `total`, so that the list does not advise a higher limit to see them. */
+export function withoutSkipped<Output>(output: Output): Output {
+  const { total, skippedRows } = Object(output) as { total?: unknown; skippedRows?: readonly string[] };
+  return typeof total === 'number' && skippedRows ? { ...output, total: total - skippedRows.length } : output;
+}

@@ -46,7 +46,7 @@ describe('a damaged record', { timeout: 60_000 }, () => {
     expect(notes).toEqual([expect.stringContaining(`lacks the damaged row ${skippedRows[0]}`)]);
     const advice = expect.stringContaining('ask the payee');
     expect(findingsOf(bob.database, () => {})).toEqual([
-      { status: 'failed', message: `${skippedRows[0]}: it cannot be decoded`, advice },
+      { status: 'failed', message: `${skippedRows[0]}: the route of one of its parts cannot be decoded`, advice },
     ]);
 
     await busy.archive();
@@ -54,6 +54,19 @@ describe('a damaged record', { timeout: 60_000 }, () => {
     expect((await busy.call(bob, 'invoices', {})).total).toBe(0);
     expect(await busy.call(bob, 'books', {})).toMatchObject(ledger);
     await expect(busy.pay(bob, bought.invoice)).rejects.toMatchObject({ code: 'storage_damaged' });
+  });
+
+  it('of a token is named to its holder and in the list, until the token is revoked', async () => {
+    const busy = await meshOf();
+    const { bob } = busy;
+    const { token } = await busy.call(bob, 'createtoken', { name: 'till', can: ['invoice'] });
+    await restart(busy, "UPDATE tokens SET can = 'invoicd'");
+    expect(() => bob.node.tokens.find(token)).toThrow('the stored row of the token 1 is damaged');
+    expect(await busy.call(bob, 'tokens', {})).toEqual({ tokens: [], skippedRows: ['tokens/1'] });
+    await busy.call(bob, 'revoketoken', { token: '1' });
+    await restart(busy);
+    expect(() => bob.node.tokens.find(token)).toThrow('was revoked');
+    expect(alarmsOf(busy)).toEqual([]);
   });
 
   it('fails the payment of a damaged invoice, and still expires the other invoices', async () => {

@@ -56,7 +56,7 @@ export class AddressResolver implements Addresses {
   }
 
   async resolve(code: string, wish: AddressRequest, ways = new Ways()): Promise<Resolved> {
-    if (kindOf(code) === 'lnurl') return this.#fetch(lnurlOf(code), wish);
+    if (kindOf(code) === 'lnurl') return this.#askServer(lnurlOf(code), wish);
     const isDnsOnly = code.startsWith('₿');
     const [name = '', domain = ''] = code.replace('₿', '').split('@');
     // LUD-16.
@@ -77,7 +77,7 @@ export class AddressResolver implements Addresses {
 
     const addWeb = (title: string, urlOfWay: () => URL): void => {
       if (isDnsOnly) return ways.skip(title, 'with ₿ in front of an address, no web server is asked');
-      const find: Way['find'] = async (lookUpSeconds) => this.#fetch(urlOfWay(), { ...wish, lookUpSeconds }, url);
+      const find: Way['find'] = async (lookUpSeconds) => this.#askServer(urlOfWay(), { ...wish, lookUpSeconds }, url);
       ways.add({ name: title, find });
     };
     for (const each of link === undefined ? [] : codesOfRecord(link, ways)) {
@@ -111,7 +111,7 @@ export class AddressResolver implements Addresses {
   }
 
   /** Gets an invoice by LNURL-pay. `named` is the URL that the payer has named, which may have led to `url`. */
-  async #fetch(url: URL, wish: AddressRequest, named = url): Promise<Resolved> {
+  async #askServer(url: URL, wish: AddressRequest, named = url): Promise<Resolved> {
     const { resolver, privateHosts, authorities, httpsPort } = this.#options;
     return this.#lookUp(wish.lookUpSeconds, async (lookUp) => {
       const isFound = lookUp.dialer.needsTor(url.hostname) || privateHosts.includes(hostOf(url));

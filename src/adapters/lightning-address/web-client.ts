@@ -88,6 +88,8 @@ async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: numbe
     if (cause instanceof AddressError) throw cause;
     if (cause instanceof NetworkError) throw new AddressError('address_unusable', harmless(cause.message.slice(-300)));
     const { code, message } = cause as NodeJS.ErrnoException;
+    if (code === 'EPROTO')
+      throw new AddressError('address_unreachable', `the TLS handshake with ${url.host} failed`, { cause });
     const reason = signal.aborted ? 'timed out' : harmless((message || String(code)).slice(0, 200));
     throw new AddressError('address_unreachable', `${url.host} does not answer: ${reason}`, { cause });
   }

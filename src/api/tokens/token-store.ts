@@ -80,6 +80,7 @@ export class TokenStore {
   readonly #options: TokenStoreOptions;
   readonly #byId = new Map<number, Token>();
   readonly #bySecret = new Map<string, Token>();
+  #damaged: TokenRow[] = [];
   #lastId = 0;
 
   constructor(options: TokenStoreOptions) {
@@ -118,11 +119,15 @@ export class TokenStore {
 
   /** Returns the tokens that are not revoked, oldest first. Those that have expired are among them. */
   list(): readonly Token[] {
+    // Reading the damaged rows again makes the caller's response name them.
+    tokenRows.all(this.#options.database, this.#damaged);
     return [...this.#byId.values()].filter(({ revokedAtMs }) => revokedAtMs === undefined);
   }
 
   /** Revokes the token with this name or number. Throws `TokenError` `token_unknown`. */
   revoke(nameOrId: string): Token {
+    const damaged = this.#damaged.find(({ id, name }) => name === nameOrId || String(id) === nameOrId);
+    if (damaged !== undefined) return this.#revokeDamaged(damaged.id);
     const token = this.list().find(({ id, name }) => name === nameOrId || String(id) === nameOrId);
     if (token === undefined) throw unknown(nameOrId);
     this.#options.database.run('UPDATE tokens SET revoked_ms = ? WHERE id = ?', this.#options.clock.now(), token.id);
@@ -132,7 +137,13 @@ export class TokenStore {
 
   /** Finds the token of a secret. Throws `TokenError` if it is no longer valid. */
   find(secret: string): Token | undefined {
-    const token = this.#bySecret.get(hexOf(hashOf(secret)));
+    const hash = hexOf(hashOf(secret));
+    const damaged = this.#damaged.find((row) => hexOf(row.secret_hash) === hash);
+    if (damaged !== undefined) {
+      const message = `the stored row of the token ${damaged.id} is damaged: revoke that token, and create a new one`;
+      throw new TokenError('token_revoked', message);
+    }
+    const token = this.#bySecret.get(hash);
     return token && this.valid(token.id);
   }
 
@@ -164,13 +175,27 @@ export class TokenStore {
     return new TokenError('token_expired', `the token ${name} has expired`, { name, expiresAtMs });
   }
 
+  /** Overwrites the row, so that it raises no further alarm. */
+  #revokeDamaged(id: number): Token {
+    const { database, clock } = this.#options;
+    const sql = `UPDATE tokens SET can = 'read', budget_msat = NULL, budget_per = NULL, topics = NULL, expires_ms = NULL,
+      created_ms = ?, revoked_ms = ? WHERE id = ?`;
+    database.run(sql, clock.now(), clock.now(), id);
+    this.#load();
+    return this.get(id);
+  }
+
   #load(): void {
     this.#byId.clear();
     this.#bySecret.clear();
+    this.#damaged = [];
     for (const row of this.#options.database.all<TokenRow>('SELECT * FROM tokens ORDER BY id')) {
       this.#lastId = row.id;
       const token = tokenRows.ifSound(this.#options.database, row);
-      if (token === undefined) continue;
+      if (token === undefined) {
+        this.#damaged.push(row);
+        continue;
+      }
       this.#byId.set(token.id, token);
       this.#bySecret.set(hexOf(row.secret_hash), token);
     }

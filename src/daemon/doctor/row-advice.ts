@@ -15,7 +15,10 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
     /^past_htlcs$/,
     'close the channel cooperatively, since a penalty could not claim this HTLC; the first number in the name is the index of the channel',
   ],
-  [/^payments$/, 'ask the payee whether the payment arrived before you pay for the same thing again'],
+  [
+    /^payments$/,
+    'lists and totals leave the payment out; if the node raises payment_damaged, ask the payee whether it arrived',
+  ],
   [/^invoices$/, 'the node refuses payments to this invoice; if it was open, send the payer a new one'],
   [/^circuits$/, 'nothing needs doing: the node finishes the forward if it is in flight, and lists leave it out'],
   [
@@ -26,7 +29,10 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
     /^webhooks$/,
     'this webhook gets no events: create it again with the same URL, give the receiver the new secret, and replay the missed events',
   ],
-  [/^(tokens|nwc_connections)$/, 'this token or wallet app is refused: create a new one'],
+  [
+    /^(tokens|nwc_connections)$/,
+    'this token or wallet app is refused: run `runnel token revoke` with its number, and create a new one',
+  ],
   [/^(offers|payouts|tips)$/, 'the node ignores it: create a new one if you still need it'],
   [
     /^(forwarding_policies|balance_steps)$/,

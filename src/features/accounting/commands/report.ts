@@ -1,9 +1,10 @@
-/** `runnel audit report` without a file asks the node for its books, and shows them. */
 import { z } from 'zod';
 import { exitStatus, NotDoneError, UsageError } from '../../../cli/exit.ts';
 import { writeNamedFile } from '../../../cli/files.ts';
 import { createProgress, showing, type Progress } from '../../../cli/follow.ts';
 import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
+/** `runnel audit report` without a file asks the node for its books, and shows them. */
+import { warningOfSkippedRows } from '../../../cli/skipped-rows.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import { timeInZone } from '../../../common/local-time.ts';
 import { harmless, json, list, paragraph, section, table } from '../../../common/text.ts';
@@ -36,7 +37,8 @@ export const reportBooks: LocalVerb['run'] = async ({ options: given, json: asJs
   const options = given as BooksOptions;
   const format = formatOf(options, asJson);
   const period = readPeriod(options, Date.now());
-  const client = createClient(await findNode());
+  const plain = createClient(await findNode());
+  const client = asJson ? plain : warningOfSkippedRows(plain, (text) => surroundings.err(text));
   const progress = createProgress(asJson ? undefined : surroundings.terminal);
   const { since, until, zone } = period;
   const summary = await showing(progress, 'adding up …', () => client.books({ since, until }));

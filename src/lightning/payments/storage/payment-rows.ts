@@ -1,5 +1,6 @@
 import { paymentMachine, type PaymentState } from '../../../../machines/payment/payment.machine.ts';
 import type { PartOutcome, PaymentFailure, PaymentPart, PaymentPurpose } from '../../../../machines/payment/payment.ts';
+import { type Route } from '../../../../machines/payment/route.ts';
 import { decodeJson } from '../../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { checkedText, verifiedText, type CheckedText } from '../../../common/storage/checksum.ts';
@@ -97,10 +98,18 @@ function partFromRow(row: PartRow, payee: NodeId): PaymentPart {
   const { number, channel_index: channelIndex, htlc_u64: id } = row;
   return {
     number,
-    route: readRoute(row.route, payee),
+    route: routeOf(row, payee),
     htlc: channelIndex === null || id === null ? undefined : { channelIndex, id },
     outcome: row.outcome === null ? undefined : readOutcome(row.outcome),
   };
+}
+
+function routeOf({ route }: PartRow, payee: NodeId): Route {
+  try {
+    return readRoute(route, payee);
+  } catch {
+    throw new InvalidValue('the route of one of its parts cannot be decoded');
+  }
 }
 
 export function readOutcome(text: string): PartOutcome {

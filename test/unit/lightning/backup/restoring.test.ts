@@ -64,9 +64,9 @@ function partsOf({ tip, list = [], known = [], nextIndex = 0, ...rest }: Fake = 
     randomBytes: (size: number) => filled(0xff, size),
     onWritten: vi.fn(),
     chain: { tip: () => blockAt(500), blockAt },
-    channels: { ...fakeChannels(list), nextIndex, known: () => known, recover },
+    channels: { ...fakeChannels(list), nextIndex, known: () => known, endedIndexes: () => [], recover },
     streams: { all: () => [], get: () => undefined, put: () => note('stream'), blockConnected: vi.fn() },
-    streamStore: { known: () => [] },
+    streamStore: { known: () => [], damaged: () => [] },
     wallet: {
       reports: { firstHeight: () => undefined },
       widerGapNeeded: () => undefined,

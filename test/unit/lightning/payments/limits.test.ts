@@ -205,8 +205,9 @@ describe('a refund', () => {
             hash[0] === 1 || isOwn
               ? { state: 'paid', tokenId: 3, data: { receivedMsat: 100_000n }, ...invoice }
               : undefined,
+          archived: { errorFor: () => undefined },
         },
-        payments: { get: () => stored, refundedMsat: () => refundedMsat },
+        payments: { get: () => stored, refundedMsat: () => refundedMsat, damagedMsat: () => 0n },
         live: () => live,
         liquidityFeeMsat: () => liquidityFeeMsat,
       }),
@@ -308,7 +309,14 @@ describe('a budget', () => {
       valid: (id: number) => ({ id, budget: id === 1 ? { amountMsat: 1_000n, per: 'day' } : undefined }),
     };
     const budgets = new Budgets(
-      fake({ clock, purchases, tokens, store: { charges: { since } }, live: () => live, lockedSince: () => 20n }),
+      fake({
+        clock,
+        purchases,
+        tokens,
+        store: { charges: { since }, damagedMsat: () => 0n },
+        live: () => live,
+        lockedSince: () => 20n,
+      }),
     );
     return { budgets, purchases, clock, since };
   }
@@ -404,7 +412,7 @@ describe('a budget', () => {
       [2_000, 20n],
     ];
     const get = vi.fn((_sql: string, _id: number, afterMs: number, untilMs: number) => ({
-      charged_msat: ended.reduce(
+      sum_msat: ended.reduce(
         (sum, [atMs, amountMsat]) => (atMs > afterMs && atMs <= untilMs ? sum + amountMsat : sum),
         0n,
       ),
@@ -426,6 +434,8 @@ describe('a budget', () => {
 });
 
 describe('a tip', () => {
+  const nodeIdOf = (name: string) => `02${name}`.padEnd(66, 'f');
+  const [a, b, c] = [nodeIdOf('a'), nodeIdOf('b'), nodeIdOf('c')];
   const share = (nodeId: string) => ({ nodeId, split: 1, isFee: false });
 
   function setUp() {
@@ -461,7 +471,7 @@ describe('a tip', () => {
           paid.push(`${request.amountMsat} + ${request.maxFeeMsat} to ${request.nodeId} at ${clock.now()}`),
       }),
     );
-    const add = (amountMsat: bigint, shares = [share('a')], subject = {}) => {
+    const add = (amountMsat: bigint, shares = [share(a)], subject = {}) => {
       tips.add({ amountMsat, shares, subject });
       commit();
     };
@@ -472,10 +482,10 @@ describe('a tip', () => {
     const { add, clock, paid, world, tips } = setUp();
     add(400n);
     add(600n);
-    add(1_000_000n, [share('b')]);
+    add(1_000_000n, [share(b)]);
     clock.advance(170_000);
     expect([paid, tips.list().map(({ state }) => state)]).toEqual([
-      ['1000 + 100 to a at 60000', '1000000 + 10000 to b at 60000'],
+      [`1000 + 100 to ${a} at 60000`, `1000000 + 10000 to ${b} at 60000`],
       ['inFlight', 'inFlight'],
     ]);
     world.payment = { state: 'succeeded' };
@@ -492,8 +502,8 @@ describe('a tip', () => {
   });
 
   it.each<Fake[]>([
-    [1_100n, 'constrained', ['1000 + 100 to a at 60000']],
-    [2n, 'constrained', ['1 + 0 to a at 60000']],
+    [1_100n, 'constrained', [`1000 + 100 to ${a} at 60000`]],
+    [2n, 'constrained', [`1 + 0 to ${a} at 60000`]],
     [1n, 'constrained', []],
     [1_100n, 'disconnected', []],
   ])('is paid in part, with room for the fee, if only %s msat fit (%s)', (roomMsat, reason, result) => {
@@ -519,17 +529,17 @@ describe('a tip', () => {
       'records_invalid',
     ]);
     add(10n ** 12n);
-    add(1n, [share('b'), share('c')]);
-    expect(tips.list().map(({ nodeId }) => nodeId)).toEqual(['a', 'c']);
+    add(1n, [share(b), share(c)]);
+    expect(tips.list().map(({ nodeId }) => nodeId)).toEqual([a, c]);
   });
 
   it('is one of 20 in a turn, and is not paid if that turn has canceled it', () => {
     const { add, clock, turns, world, tips } = setUp();
     add(
       22_000n,
-      Array.from({ length: 22 }, (_, at) => share(`payee ${at}`)),
+      Array.from({ length: 22 }, (_, at) => share(nodeIdOf(String(at)))),
     );
-    world.before = () => tips.cancel('payee 0');
+    world.before = () => tips.cancel(nodeIdOf('0'));
     clock.advance(50_000);
     expect([turns, tips.list().length]).toEqual([[19, 21], 21]);
   });
@@ -539,7 +549,7 @@ describe('a tip', () => {
     add(400n);
     tips.stop();
     expect(clock.pending).toBe(0);
-    tips.add({ amountMsat: 5n, shares: [share('b')], subject: {} });
+    tips.add({ amountMsat: 5n, shares: [share(b)], subject: {} });
     tips.reset();
     expect(clock.nextDueMs).toBe(60_000);
     commit();
