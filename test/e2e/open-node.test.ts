@@ -197,7 +197,7 @@ describe('opening', { timeout: TIMEOUT_MS }, () => {
     [{ rescanFrom: '100' }, 'rescanFrom: expected a whole number from 0'],
     [{ onProgres() {} }, 'onProgres: expected a setting of the node'],
     [
-      { chain: { rpcURL: '' }, log: 'debug', network: 'mainnet' },
+      { chain: { rpcURL: '' }, log: 'debug', network: 'litecoin' },
       /no option chain\.rpcURL; .*rpcUrl.*\nlog: expected an object.*\nnetwork \(from the option network\): expected one of/,
     ],
   ])('refuses the options %o', async (options, message) => {
