@@ -243,8 +243,9 @@ describe("somebody else's tower", () => {
     await hosted.restart();
     await hosted.pay();
     expect(view()).toEqual([undefined, true, 'Watched']);
+    // The copies have no checksum, like the rows of earlier versions.
     const columns =
-      'channel_index, worth_sat, commitment_number, randomblob(32), output_index, amount_sat, feerate_per_kw';
+      'channel_index, worth_sat, commitment_number, randomblob(32), output_index, amount_sat, feerate_per_kw, NULL';
     while (hosted.rows('held_states') < 64)
       bob.database.run(`INSERT INTO held_states SELECT ${columns} FROM held_states`);
 
