@@ -36,7 +36,8 @@ function stateOf(channel: LiveChannel, isFrozen: boolean): ChannelStanding['stat
   if (channel.lifecycle === 'confirming') return 'pending';
   if (isFrozen) return 'frozen';
   if (channel.takesPayments) return 'usable';
-  return channel.value.connection === 'online' ? 'paused' : 'offline';
+  if (channel.value.connection !== 'online') return 'offline';
+  return channel.isFunded ? 'paused' : 'unconfirmed';
 }
 
 function localChannel(channel: LiveChannel, isFrozen: boolean): LocalChannel | undefined {

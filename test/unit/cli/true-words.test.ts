@@ -51,7 +51,7 @@ it('shows a channel as paused while a reorg has its funding out of the chain, an
     'normal (funding unconfirmed) awaiting funding 700 000 sat 700 000 sat 0 sat 0 sat 0 sat 0',
   );
   expect(await said('channel', bob.nodeId)).toContain('connection awaiting funding');
-  expect(await said('keysend', bob.nodeId, '5')).toContain('or the channels are quiescent');
+  expect(await said('keysend', bob.nodeId, '5')).toContain('a reorg has removed the funding transaction');
   const pending = await said('pending');
   expect(pending).toContain('What to do: wait: the channel resumes once its funding transaction confirms again');
   expect(pending).not.toContain('no other channel');

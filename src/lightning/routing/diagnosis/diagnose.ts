@@ -102,9 +102,11 @@ function ofObstacle(obstacle: Obstacle, evidence: Evidence): Diagnosis {
         advice: 'Wait until the channel has left `runnel pending`',
       };
     case 'paused':
+      return { cause: `${channel} is quiescent`, advice: 'Wait until the channel accepts payments again' };
+    case 'unconfirmed':
       return {
-        cause: `${channel} is quiescent, or a reorg has undone its funding`,
-        advice: 'Wait until the channel accepts payments again',
+        cause: `a reorg has removed the funding transaction of ${channel} from the chain`,
+        advice: 'Wait until that transaction confirms again',
       };
     case 'offline': {
       const commands = new Set(affected.map(({ peer }) => `\`runnel connect ${peer}\``));

@@ -8,8 +8,8 @@ import type { Weights } from '../weights.ts';
 
 /** One of our channels, with the reasons why it cannot send more. */
 export interface ChannelStanding extends LocalChannel {
-  /** `paused` stands for quiescence, and for a reorg of the funding transaction or a splice. */
-  readonly state: 'usable' | 'pending' | 'offline' | 'frozen' | 'paused';
+  /** `paused` stands for quiescence, and `unconfirmed` for a reorg of the funding transaction or a splice. */
+  readonly state: 'usable' | 'pending' | 'offline' | 'frozen' | 'paused' | 'unconfirmed';
   /** Our balance less the channel reserve and the commitment fee. It is negative if the balance is below those. */
   readonly freeBalanceMsat: Msat;
 }
@@ -23,6 +23,7 @@ export const OBSTACLES = [
   'frozen',
   'pending',
   'paused',
+  'unconfirmed',
   'offline',
   'in_flight',
   'parts',

@@ -82,6 +82,7 @@ describe('the diagnosis of a missing route', () => {
     ['offline', `\`runnel connect ${nodeNamed('bob')}\``],
     ['frozen', 'channel 0x0x1 is frozen'],
     ['paused', 'channel 0x0x1 is quiescent'],
+    ['unconfirmed', 'a reorg has removed the funding transaction'],
   ] as const)('names a channel that is %s only if it would carry the payment', (state, text) => {
     expect(explain({ own: [{ state }] })).toContain(text);
     expect(explain({ own: [{ state }], links: [['carol', 'dave']] })).toMatch(/^no known path connects/);
