@@ -9,20 +9,24 @@ import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { expect, it, onTestFinished } from 'vitest';
 import { encodeJson } from '../../../protocols/json.ts';
+import { hashEntry } from '../../../src/lightning/channels/journal.ts';
 import { packEntries, seedFromMnemonic, unpackEntries } from '../../harness/portable-core.ts';
 
 const WORDS = `${'abandon '.repeat(23)}art`;
-const hash = new Uint8Array(32).fill(7);
+const signed = new Uint8Array(32).fill(7);
+/** The hash of the last entry. */
+let hash: Uint8Array = signed;
 /** Long enough for matches far back, and in the words of the journal's dictionary. */
-const entries = Array.from({ length: 200 }, (_, sequence) => ({
-  hash,
-  text: encodeJson({
+const entries = Array.from({ length: 200 }, (_, sequence) => {
+  const text = encodeJson({
     event: { name: 'commitment_signed', type: 'message' },
     sequence,
-    signed: [hash],
+    signed: [signed],
     time: sequence ** 3,
-  }),
-}));
+  });
+  hash = hashEntry(hash, text);
+  return { hash, text };
+});
 const unpack = (bytes: Iterable<number>) => unpackEntries({ hash, entry: Uint8Array.from(bytes), wire: null });
 
 it('the core of a node bundles for a browser, and shares journals and seeds with Node.js there', async () => {
@@ -39,14 +43,14 @@ it('the core of a node bundles for a browser, and shares journals and seeds with
     void [Headers, Response];
     for (const name of ['process', 'Buffer', 'setImmediate', 'global']) delete globalThis[name];
     const core = await import('${pathToFileURL(outfile).href}');
-    const hash = new Uint8Array(32).fill(7);
+    const hash = Uint8Array.of(${hash.join()});
     const read = core.unpackEntries({ hash, entry: Uint8Array.of(${packEntries(entries).join()}), wire: null });
     const texts = ${JSON.stringify(entries.map(({ text }) => text))};
     stdout.write(JSON.stringify({
       makers: [typeof core.createNode, typeof core.nodeApi],
       curve: core.secp256k1.implementation,
       times: read.map(({ entry }) => entry.time),
-      packed: [...core.packEntries(texts.map((text) => ({ hash, text })))],
+      packed: [...core.packEntries(texts.map((text, at) => ({ hash: read[at].hash, text })))],
       seed: [...core.seedFromMnemonic('${WORDS}')],
     }));`;
   const running = promisify(execFile)(process.execPath, ['--input-type=module']);
