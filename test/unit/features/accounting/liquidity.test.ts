@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { feedEvents } from '../../../../src/api/answers/events/feed-events.ts';
+import { invoiceView } from '../../../../src/api/answers/payments/payment-views.ts';
 import { bookFaults, entriesOf, netsOf, summaryOf } from '../../../harness/books/books.ts';
 import { lie, withholdFundings } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
@@ -32,7 +33,8 @@ it('books the prices of channels as fees of the buyer, and as income of the prov
   expect(await bookFaults(mesh, 3)).toEqual([]);
 
   // Earlier versions stored the copy in an event without `paidMsat`.
-  const snapshot = encodeJson({ reversedMsat: 1n, receivedMsat: 5n, liquidityFeeMsat: 2n });
+  const { paidMsat: _paidMsat, ...copy } = invoiceView(shop.node.payments.getInvoice(bytesOf(first.paymentHash)));
+  const snapshot = encodeJson({ ...copy, reversedMsat: 1n, receivedMsat: 5n, liquidityFeeMsat: 2n });
   const stored = { id: 1, timeMs: 0, type: 'invoice.reversed', subject: bytesOf(first.paymentHash), snapshot };
   expect(feedEvents(shop.node)([stored])).toMatchObject([{ data: { receivedMsat: 5n, paidMsat: 7n } }]);
 }, 60_000);
