@@ -1,5 +1,6 @@
 /** Methods for the orders of the checkout. */
 import { z } from 'zod';
+import { isPageUrl } from '../../common/input/page-url.ts';
 import { integer, msat } from '../fields.ts';
 import { method, methodForPrograms } from '../method.ts';
 import { exampleInvoice, invoiceTerms, newInvoice } from './invoices.ts';
@@ -13,12 +14,11 @@ const orderId = z
   .regex(/^[\da-f]{32}$/, { error: 'expected the id of an order: 32 hex digits' })
   .meta({ description: "Secret id that is part of the URL of the order's checkout page" });
 
-/** Browsers run a `javascript:` address, and read `//host` and `/\host` as another site, also with a tab between. */
 const pageUrl = z
   .string()
   .trim()
   .max(2_000)
-  .refine((text) => /^(https?:\/\/|\/(?![/\\]))\P{Cc}*$/iu.test(text) && URL.canParse(text, 'https://shop.example'), {
+  .refine(isPageUrl, {
     error: 'expected an address such as https://shop.example/thanks, or a path such as /thanks',
   });
 

@@ -1,3 +1,4 @@
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { tokenRows } from '../../api/tokens/token-store.ts';
 import { InvalidValue } from '../../common/storage/damaged-rows.ts';
@@ -178,11 +179,13 @@ export class NwcStore {
   }
 }
 
+const isNostrKey = (text: string): boolean => isHash(text) && secp256k1.isPublicKey(bytesOf(`02${text}`));
+
 export const connectionRows = new RowReader<Omit<StoredConnection, 'relays'> & { relays: string }, StoredConnection>({
   table: 'nwc_connections',
   key: ['tokenId'],
   columns: 'token_id AS tokenId, client_key AS clientKey, wallet_key AS walletKey, relays',
-  formats: { clientKey: isHash, walletKey: isHash },
+  formats: { clientKey: isNostrKey, walletKey: isHash },
   decode(row, database) {
     const token = database.get<never>('SELECT * FROM tokens WHERE id = ?', row.tokenId);
     if (token === undefined) throw new InvalidValue('its token is missing');

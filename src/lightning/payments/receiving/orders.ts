@@ -1,4 +1,6 @@
+import { isPageUrl } from '../../../common/input/page-url.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
+import { RowReader } from '../../../common/storage/row-reader.ts';
 
 export const orderMigrations: readonly Migration[] = [
   {
@@ -33,6 +35,14 @@ interface OrderRow {
   readonly cancel_url: string | null;
 }
 
+export const orderLinkRows = new RowReader<Omit<OrderRow, 'id'>, Pick<Order, 'returnUrl' | 'cancelUrl'>>({
+  table: 'orders',
+  key: ['payment_hash'],
+  columns: 'payment_hash, return_url, cancel_url',
+  formats: { return_url: isPageUrl, cancel_url: isPageUrl },
+  decode: (row) => ({ returnUrl: row.return_url ?? undefined, cancelUrl: row.cancel_url ?? undefined }),
+});
+
 export class Orders {
   readonly #database: Database;
 
@@ -61,13 +71,10 @@ export class Orders {
   #find(column: 'id' | 'payment_hash', value: string | Uint8Array): Order | undefined {
     const sql = `SELECT payment_hash, id, return_url, cancel_url FROM orders WHERE ${column} = ?`;
     const row = this.#database.get<OrderRow>(sql, value);
-    return (
-      row && {
-        orderId: row.id,
-        paymentHash: row.payment_hash,
-        returnUrl: row.return_url ?? undefined,
-        cancelUrl: row.cancel_url ?? undefined,
-      }
-    );
+    if (row === undefined) return undefined;
+    // An order with a damaged link can still be paid and archived, so we leave out only its links.
+    const { id: orderId, ...rest } = row;
+    const { returnUrl, cancelUrl } = orderLinkRows.ifSound(this.#database, rest) ?? {};
+    return { orderId, paymentHash: row.payment_hash, returnUrl, cancelUrl };
   }
 }
