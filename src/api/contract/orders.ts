@@ -14,13 +14,9 @@ const orderId = z
   .regex(/^[\da-f]{32}$/, { error: 'expected the id of an order: 32 hex digits' })
   .meta({ description: "Secret id that is part of the URL of the order's checkout page" });
 
-const pageUrl = z
-  .string()
-  .trim()
-  .max(2_000)
-  .refine(isPageUrl, {
-    error: 'expected an address such as https://shop.example/thanks, or a path such as /thanks',
-  });
+const pageUrl = z.string().trim().max(2_000).refine(isPageUrl, {
+  error: 'expected an address such as https://shop.example/thanks, or a path such as /thanks',
+});
 
 const links = {
   returnUrl: pageUrl.optional().meta({ description: 'Page to which the buyer goes after paying' }),

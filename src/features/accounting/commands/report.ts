@@ -1,9 +1,9 @@
+/** `runnel audit report` without a file asks the node for its books, and shows them. */
 import { z } from 'zod';
 import { exitStatus, NotDoneError, UsageError } from '../../../cli/exit.ts';
 import { writeNamedFile } from '../../../cli/files.ts';
 import { createProgress, showing, type Progress } from '../../../cli/follow.ts';
 import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
-/** `runnel audit report` without a file asks the node for its books, and shows them. */
 import { warningOfSkippedRows } from '../../../cli/skipped-rows.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import { timeInZone } from '../../../common/local-time.ts';
