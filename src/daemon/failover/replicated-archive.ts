@@ -67,7 +67,7 @@ export class ReplicatedArchive {
       try {
         const size = statSync(this.files.fileOf(month), { throwIfNoEntry: false })?.size;
         const [fingerprint, before] = [fingerprints.get(month), compared[month]];
-        // A file that the operator has moved away stays away, as long as its month gets no new part.
+        // We do not recreate a file that the operator has moved, unless its month gets a new part.
         const isUnchanged =
           before && before.fingerprint === fingerprint && (size === undefined || size === before.size);
         if (isUnchanged) continue;
