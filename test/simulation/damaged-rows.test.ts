@@ -63,6 +63,9 @@ describe('a damaged record', { timeout: 60_000 }, () => {
     await restart(busy, "UPDATE tokens SET can = 'invoicd'");
     expect(() => bob.node.tokens.find(token)).toThrow('the stored row of the token 1 is damaged');
     expect(await busy.call(bob, 'tokens', {})).toEqual({ tokens: [], skippedRows: ['tokens/1'] });
+    const successor = await busy.call(bob, 'createtoken', { name: 'till', can: ['invoice'] });
+    await busy.call(bob, 'revoketoken', { token: 'till' });
+    expect(() => bob.node.tokens.find(successor.token)).toThrow('was revoked');
     await busy.call(bob, 'revoketoken', { token: '1' });
     await restart(busy);
     expect(() => bob.node.tokens.find(token)).toThrow('was revoked');

@@ -126,10 +126,14 @@ export class TokenStore {
 
   /** Revokes the token with this name or number. Throws `TokenError` `token_unknown`. */
   revoke(nameOrId: string): Token {
-    const damaged = this.#damaged.find(({ id, name }) => name === nameOrId || String(id) === nameOrId);
-    if (damaged !== undefined) return this.#revokeDamaged(damaged.id);
-    const token = this.list().find(({ id, name }) => name === nameOrId || String(id) === nameOrId);
-    if (token === undefined) throw unknown(nameOrId);
+    const isMeant = ({ id, name }: Pick<Token, 'id' | 'name'>): boolean => name === nameOrId || String(id) === nameOrId;
+    // A working token comes first, because it may have taken the name of a damaged one.
+    const token = this.list().find(isMeant);
+    if (token === undefined) {
+      const damaged = this.#damaged.find(isMeant);
+      if (damaged === undefined) throw unknown(nameOrId);
+      return this.#revokeDamaged(damaged.id);
+    }
     this.#options.database.run('UPDATE tokens SET revoked_ms = ? WHERE id = ?', this.#options.clock.now(), token.id);
     this.#load();
     return token;
