@@ -6,6 +6,7 @@ import { record, tlvStream } from '../wire/tlv.ts';
 import { decodeAddresses } from './addresses.ts';
 import { hasRequiredFlag } from './channel-update.ts';
 import type { Gossip, GossipName } from './gossip-message.ts';
+import { updateExtension } from './inbound-fee.ts';
 
 /**
  * Nodes look into these records: lnd into its fees for incoming payments, eclair into its prices of liquidity. They
@@ -13,7 +14,7 @@ import type { Gossip, GossipName } from './gossip-message.ts';
  */
 const EXTENSIONS = {
   channel_announcement: tlvStream({}),
-  channel_update: tlvStream({ inboundFees: record(55_555, bytes(8)) }),
+  channel_update: updateExtension,
   node_announcement: tlvStream({
     fundingRates: record(1_339, struct({ rates: u16Array(bytes(20)), paymentTypes: u16Bytes })),
   }),
