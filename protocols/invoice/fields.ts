@@ -20,15 +20,13 @@ const MAX_FIELD_WORDS = 1023;
  */
 const MAX_CLTV = 0xffffffff;
 
-/** The compulsory feature bit that marks an AMP invoice. Only lnd supports AMP. */
-const AMP_BIT = 30;
-
 /** The invoice features that Runnel supports, both when creating and when paying invoices. */
 const KNOWN_FEATURES = encodeFeatures({
   var_onion_optin: 'optional',
   payment_secret: 'optional',
   basic_mpp: 'optional',
   option_route_blinding: 'optional',
+  amp: 'optional',
   option_payment_metadata: 'optional',
   bolt11_blinded_paths: 'optional',
 });
@@ -217,8 +215,7 @@ function requireFeatures(bits: Uint8Array): void {
   const [unknown] = missingRequired(bits, KNOWN_FEATURES);
   if (unknown !== undefined) {
     const expected = 'no compulsory feature that Runnel does not have';
-    const actual = unknown === `bit ${AMP_BIT}` ? `AMP, lnd's atomic multi-path payments (${unknown})` : unknown;
-    throw new InvoiceError('invoice_unknown_feature', { place: 'features', expected, actual });
+    throw new InvoiceError('invoice_unknown_feature', { place: 'features', expected, actual: unknown });
   }
   const [missing] = missingDependencies(bits);
   if (missing !== undefined) {

@@ -5,6 +5,7 @@ import { WireError } from '../wire/errors.ts';
 import { Reader } from '../wire/reader.ts';
 import { rawTlvStream, record, tlvStream, type RawRecord } from '../wire/tlv.ts';
 import { bytes32, curvePoint, shortChannelId } from '../wire/types.ts';
+import type { AmpRecord } from './amp.ts';
 import { OnionPayloadError, OnionRouteError } from './errors.ts';
 
 /** The payload of a forwarding node: the amount, expiry and channel of the outgoing HTLC. */
@@ -23,6 +24,8 @@ export interface FinalPayload {
   readonly paymentMetadata?: Uint8Array;
   /** The preimage of a keysend payment. There is no invoice, so the sender supplies the preimage. */
   readonly keysendPreimage?: Uint8Array;
+  /** Set for an HTLC of an AMP payment, which also needs `paymentData`. */
+  readonly amp?: AmpRecord;
   /** Application-specific TLV records from the sender to the payee. */
   readonly customRecords?: readonly RawRecord[];
 }
@@ -68,6 +71,16 @@ const paymentData: Codec<PaymentData> = {
   },
 };
 
+const amp: Codec<AmpRecord> = {
+  read: (reader) => ({ rootShare: bytes32.read(reader), setId: bytes32.read(reader), childIndex: tu32.read(reader) }),
+  write(writer, value) {
+    bytes32.write(writer, value.rootShare);
+    bytes32.write(writer, value.setId);
+    tu32.write(writer, value.childIndex);
+  },
+};
+
+const AMP_TYPE = 14n;
 const KEYSEND_TYPE = 5_482_373_484n;
 
 /**
@@ -76,7 +89,7 @@ const KEYSEND_TYPE = 5_482_373_484n;
  */
 export const isCustomType = (type: bigint): boolean => type >= 65_536n && type !== KEYSEND_TYPE;
 
-/** These are the records of BOLT 4, "`payload` format". Keysend's record is from bLIP 3. */
+/** These are the records of BOLT 4, "`payload` format". Keysend's record is from bLIP 3, and AMP's is from lnd. */
 const payloadStream = tlvStream({
   amtToForwardMsat: record(2, tmsat),
   outgoingCltvValue: record(4, tu32),
@@ -84,6 +97,7 @@ const payloadStream = tlvStream({
   paymentData: record(8, paymentData),
   encryptedRecipientData: record(10, restBytes),
   currentPathKey: record(12, curvePoint),
+  amp: record(AMP_TYPE, amp),
   paymentMetadata: record(16, restBytes),
   totalAmountMsat: record(18, tmsat),
   keysendPreimage: record(KEYSEND_TYPE, bytes32),
@@ -112,11 +126,12 @@ export function encodePayload(payload: HopPayload): Uint8Array {
 /**
  * Reads the payload of a forwarding node (BOLT 4, "`payload` format"). Throws `OnionPayloadError` if the payload:
  * - is not a valid TLV stream,
- * - has an unknown even record, or
+ * - has an unknown even record or the record of AMP, or
  * - lacks the amount, the expiry or the outgoing channel.
  */
 export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
   const payload = unblinded(bytes, decodePayload(bytes));
+  if (payload.amp !== undefined) refuseRecords(bytes, (type) => type === AMP_TYPE, 'before the final hop');
   return {
     amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
     outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
@@ -129,7 +144,7 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
  * payload is invalid.
  */
 export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
-  const { shortChannelId: _notForUs, ...payload } = unblinded(bytes, decodeMaybeKeysend(bytes));
+  const { shortChannelId: _notForUs, ...payload } = unblinded(bytes, decodeMaybeSpontaneous(bytes));
   const customRecords = decode(rawTlvStream, bytes).filter(({ type }) => isCustomType(type));
   return {
     ...payload,
@@ -143,7 +158,8 @@ export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
  * Returns the payload's `current_path_key`, which is present if we are the introduction node of a blinded path. Throws
  * `OnionPayloadError` if the payload is invalid.
  */
-export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodeMaybeKeysend(bytes).currentPathKey;
+export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined =>
+  decodeMaybeSpontaneous(bytes).currentPathKey;
 
 /**
  * Reads the payload of a forwarding node in a blinded path. The payload must contain the encrypted data, may contain
@@ -171,7 +187,7 @@ export function decodeBlindedFinalPayload(bytes: Uint8Array): BlindedFinalPayloa
 
 function decodeOnly(bytes: Uint8Array, types: readonly bigint[]) {
   const payload = decodePayload(bytes);
-  refuseRecords(bytes, (type) => !types.includes(type), 'inside');
+  refuseRecords(bytes, (type) => !types.includes(type), 'inside a blinded path');
   return payload;
 }
 
@@ -182,20 +198,17 @@ function decodeOnly(bytes: Uint8Array, types: readonly bigint[]) {
 function unblinded(bytes: Uint8Array, decoded: ReturnType<typeof decodePayload>) {
   const { encryptedRecipientData, currentPathKey, totalAmountMsat: _unused, ...payload } = decoded;
   if (encryptedRecipientData !== undefined || currentPathKey !== undefined)
-    refuseRecords(bytes, (type) => BLINDED_FORWARD_TYPES.includes(type), 'outside');
+    refuseRecords(bytes, (type) => BLINDED_FORWARD_TYPES.includes(type), 'outside a blinded path');
   return payload;
 }
 
-/**
- * Throws `OnionPayloadError` for the first forbidden record. `place` says whether the payload is inside or outside a
- * blinded path.
- */
-function refuseRecords(bytes: Uint8Array, isForbidden: (type: bigint) => boolean, place: 'inside' | 'outside'): void {
+/** Throws `OnionPayloadError` for the first forbidden record. `place` says where such a record is forbidden. */
+function refuseRecords(bytes: Uint8Array, isForbidden: (type: bigint) => boolean, place: string): void {
   const records = decode(rawTlvStream, bytes);
   for (const [index, { type }] of records.entries()) {
     if (!isForbidden(type)) continue;
     const offset = encode(rawTlvStream, records.slice(0, index)).length;
-    throw new OnionPayloadError(type, offset, `expected no TLV record ${type} ${place} a blinded path`);
+    throw new OnionPayloadError(type, offset, `expected no TLV record ${type} ${place}`);
   }
 }
 
@@ -211,20 +224,22 @@ function decodePayload(bytes: Uint8Array) {
 }
 
 /**
- * Decodes a payload. In a keysend payment, we tolerate custom records of unknown even types.
+ * Decodes a payload. In a keysend or AMP payment, we tolerate custom records of unknown even types.
  *
  * BOLT 1 says to reject such records, but wallets use them for messages (type 34349334) and account names (type
  * 112111100). lnd accepts every custom type (`getMinRequiredViolation`). Core Lightning's keysend plugin drops the
  * records (Core Lightning pull request 5645).
  *
- * Ignoring the records is safe: a keysend payer hands us the preimage, and so cannot attach conditions to the payment.
- * We still reject the records if the payload also has a payment secret, because the HTLC may then be paying an invoice.
+ * Ignoring the records is safe: such a payer hands us the preimage, and so cannot attach conditions to the payment. We
+ * still reject the records if a keysend payload also has a payment secret, because the HTLC may then be paying an
+ * ordinary invoice.
  */
-function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload> {
+function decodeMaybeSpontaneous(bytes: Uint8Array): ReturnType<typeof decodePayload> {
   try {
     return decodePayload(bytes);
   } catch (error) {
     const payload = withoutCustomRecords(bytes);
+    if (payload?.amp !== undefined) return payload;
     if (payload?.keysendPreimage === undefined || payload.paymentData !== undefined) throw error;
     return payload;
   }

@@ -12,8 +12,8 @@ interface Feature {
 }
 
 /**
- * The features that we know. They come from BOLT 9, "Assigned Feature Flags", from the taproot channels extension, and
- * from bLIPs 3, 39 and 50.
+ * The features that we know. They come from BOLT 9, "Assigned Feature Flags", from the taproot channels extension, from
+ * bLIPs 3, 39 and 50, and from lnd (`amp`).
  */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
@@ -29,6 +29,7 @@ export const FEATURES = {
   option_route_blinding: { bit: 24 },
   option_shutdown_anysegwit: { bit: 26 },
   option_dual_fund: { bit: 28 },
+  amp: { bit: 30, dependsOn: 'payment_secret' },
   option_quiesce: { bit: 34 },
   option_attribution_data: { bit: 36 },
   option_onion_messages: { bit: 38 },

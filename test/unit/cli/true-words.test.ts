@@ -1,11 +1,7 @@
 // @module-tag long
-import { bech32 } from '@scure/base';
 /** The command line before a whole simulated node: what it prints must be what happened. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { SIGNATURE_WORDS, TAG_LETTERS, TIMESTAMP_WORDS } from '../../../protocols/invoice/layout.ts';
-import { signedHash } from '../../../protocols/invoice/words.ts';
 import { encodeInvoiceError } from '../../../protocols/offer/invoice-error.ts';
 import { CONTENT_TYPES } from '../../../protocols/onion/message-payload.ts';
 import { FeeEstimateUnavailableError } from '../../../src/bitcoin/chain/errors.ts';
@@ -118,22 +114,6 @@ it('shows the reason at the end of a long refusal of an offer', async () => {
   messenger.ask = (to, request, options) =>
     ask(to, request, { ...options, accept: (reply, from) => options.accept({ ...reply, content }, from) });
   expect(await said('fetchinvoice', offer)).toMatch(/says: "Failed invreq lnr1q+…q+: Offer no longer available"/);
-});
-
-it('names AMP when an invoice requires it', async () => {
-  await gather();
-  const { invoice } = await mesh.outcome(apiOf(bob).invoice({ amountMsat: 1_000n }));
-  const { prefix, words } = bech32.decode(invoice as `${string}1${string}`, false);
-  // The first of two fields of features counts. This one has the bits 8, 14 and 30.
-  const features = [TAG_LETTERS.indexOf('9'), 0, 7, 1, 0, 0, 0, 16, 8, 0];
-  const data = [...words.slice(0, TIMESTAMP_WORDS), ...features, ...words.slice(TIMESTAMP_WORDS, -SIGNATURE_WORDS)];
-  const signature = secp256k1.signRecoverable(signedHash(prefix, data), new Uint8Array(32).fill(1));
-  const amp = bech32.encode(prefix, [...data, ...bech32.toWords(signature)], false);
-  for (const verb of ['pay', 'decode']) {
-    const text = await said(verb, amp);
-    expect(text).toContain("got AMP, lnd's atomic multi-path payments (bit 30)");
-    expect(text).toContain('ask the payee for an ordinary invoice');
-  }
 });
 
 it('asks for a shorter description, and not for a complete invoice', async () => {

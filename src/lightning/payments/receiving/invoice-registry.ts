@@ -209,6 +209,7 @@ export class InvoiceRegistry {
     const { id, amountMsat, cltvExpiry, extraFeeMsat } = htlc;
     const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
     const blockHeight = directory.blockHeight();
+    if (payload.amp !== undefined) return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
     const named = this.#find(htlc.paymentHash);
     const substitute = named
       ? substituteHash(named, payload)

@@ -181,10 +181,6 @@ export class IncomingHtlcs {
     // original sender can decrypt.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
-    // We do not support AMP, so we fail the HTLC as an unknown payment. Strictly, BOLT 4 calls for
-    // `invalid_onion_payload`, since the AMP record is unknown to us. We avoid that failure code because an lnd sender
-    // would then avoid our node for all payments.
-    if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
     // Fail the HTLC if the incoming channel's state forbids accepting it. For example, the channel may be shutting down
     // (BOLT 2, "Closing Initiation: shutdown"), or be over its dust exposure limit
     // (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat").

@@ -31,9 +31,7 @@ export interface NextHop extends HtlcTerms {
 export type Instruction =
   | { readonly type: 'forward'; readonly next: NextHop }
   | { readonly type: 'receive'; readonly payload: FinalPayload }
-  | { readonly type: 'fail'; readonly failure: FailureMessage }
-  /** The HTLC is an AMP payment (an lnd feature) addressed to us. We do not support AMP. */
-  | { readonly type: 'amp' };
+  | { readonly type: 'fail'; readonly failure: FailureMessage };
 
 export interface ReadOnion {
   readonly instruction: Instruction;
@@ -46,8 +44,6 @@ export interface ReadOnion {
   /** The highest HTLC expiry with which this onion could be replayed. */
   readonly lastExpiry: number;
 }
-
-const AMP_RECORD = 14n;
 
 type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 
@@ -77,13 +73,7 @@ export function readOnion(htlc: HtlcDetails, signer: Signer): ReadOnion {
     return { sharedSecret, introducedOnionHash, ...readBlinded(htlc, onion, unblind(pathKey, ecdh), signer) };
   } catch (error) {
     if (!(error instanceof OnionPayloadError)) throw error;
-    const { failure } = error;
-    const isAmp = onion.next === undefined && failure.tlvType === AMP_RECORD;
-    return {
-      instruction: isAmp ? { type: 'amp' } : { type: 'fail', failure },
-      sharedSecret,
-      lastExpiry: htlc.cltvExpiry,
-    };
+    return { instruction: { type: 'fail', failure: error.failure }, sharedSecret, lastExpiry: htlc.cltvExpiry };
   }
 }
 

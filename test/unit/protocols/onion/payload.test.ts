@@ -19,6 +19,7 @@ const finalPayload = fc.record(
     paymentData: fc.record({ paymentSecret: bytes32, totalMsat: fc.bigInt({ min: 0n, max: MAX_MSAT }) }),
     paymentMetadata: fc.uint8Array({ maxLength: 600 }),
     keysendPreimage: bytes32,
+    amp: fc.record({ rootShare: bytes32, setId: bytes32, childIndex: fc.nat({ max: 0xffffffff }) }),
     // Some come before keysend's own record, and some after it.
     customRecords: fc
       .uniqueArray(fc.oneof(fc.integer({ min: 32_768, max: 1_000_000 }), fc.constant(3_000_000_000)), { minLength: 1 })

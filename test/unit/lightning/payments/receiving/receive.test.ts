@@ -145,10 +145,10 @@ describe('an onion that is wrong', () => {
     expect(sender.endings(evenType)[2]).toMatchObject({ type: 'invalid_onion_payload', tlvType: 100n });
   });
 
-  it('with the record of AMP is an unknown payment to its payee, and a fault of the payload to a forwarder', async () => {
+  it('with the record of AMP alone is an unknown payment to its payee, and a fault of the payload to a forwarder', async () => {
     const net = lineOf(BALANCE);
     const sender = new Sender(net);
-    const payload = Uint8Array.of(2, 1, 1, 4, 1, 9, 14, 65, ...new Uint8Array(65));
+    const payload = Uint8Array.of(2, 1, 1, 4, 1, 9, 14, 64, ...new Uint8Array(64));
     const toBob = sender.onion([['bob', payload]], hash);
     await sender.send(toBob, 1_000n);
     expect(sender.endings(toBob)).toEqual([
