@@ -50,7 +50,8 @@ export function chooseChannel(facts: ChoiceFacts): Choice | undefined {
       .map((channel) => ({ channel, admission: admissionTo(channel.channelIndex) }));
   const asNamed = choicesOf(named === undefined ? [] : [named]);
   if (asNamed[0]?.admission === 'pass') return asNamed[0];
-  if (named !== undefined && !takes({ ...named, isDisabled: false, isUsable: true })) return undefined;
+  if (named !== undefined && !takes({ ...named, isDisabled: false, isSwitchedOff: false, isUsable: true }))
+    return undefined;
   const choices = [...asNamed, ...choicesOf(toPeer().filter((each) => each.channelIndex !== named?.channelIndex))];
   const first = (wanted: Admission): Choice | undefined => choices.find(({ admission }) => admission === wanted);
   return first('pass') ?? first('wait') ?? choices[0];

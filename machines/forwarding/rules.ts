@@ -1,5 +1,6 @@
 import { isDisabled } from '../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip } from '../../protocols/gossip/gossip-message.ts';
+import { NO_INBOUND_FEE, totalFeeMsat, type InboundFee } from '../../protocols/gossip/inbound-fee.ts';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Msat } from '../../protocols/units.ts';
 import { relayedMsat } from './blinded-relay.ts';
@@ -21,8 +22,12 @@ export interface OutgoingChannel {
   readonly policy: ForwardingPolicy;
   /** Fees that we advertised until recently. We still accept them, since payers may not know the new fees yet. */
   readonly olderFees: readonly Fees[];
-  /** Our `channel_update` marks the channel as disabled. */
+  /** The discounts that the forward may claim: the present and the recent ones of its incoming channel. */
+  readonly inboundFees?: readonly InboundFee[] | undefined;
+  /** The channel is not in normal operation, so our `channel_update` marks it as disabled. */
   readonly isDisabled: boolean;
+  /** The owner has switched forwarding off. */
+  readonly isSwitchedOff?: boolean | undefined;
   /** The peer is connected, and the channel is in normal operation. */
   readonly isUsable: boolean;
   /**
@@ -75,14 +80,17 @@ export function forwardingFeeMsat(amountToForwardMsat: Msat, fees: Fees): Msat {
 /**
  * Returns true if the HTLC pays our current fee, or a fee that we advertised until recently (BOLT 7, "HTLC Fees").
  * Blinded forwards need a separate check. Their outgoing amount is rounded up, so their fee can be 1 msat lower than
- * the usual formula requires.
+ * the usual formula requires. No discount lets more go out than came in, since `totalFeeMsat` is never negative.
  */
 const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, channel: OutgoingChannel, isBlinded: boolean): boolean =>
-  [channel.policy, ...channel.olderFees].some((fees) =>
-    isBlinded
-      ? relayedMsat(incoming.amountMsat, fees) >= outgoing.amountMsat
-      : incoming.amountMsat >= outgoing.amountMsat + forwardingFeeMsat(outgoing.amountMsat, fees),
-  );
+  [channel.policy, ...channel.olderFees].some((fees) => {
+    if (isBlinded && relayedMsat(incoming.amountMsat, fees) >= outgoing.amountMsat) return true;
+    const { amountMsat } = outgoing;
+    const outboundMsat = forwardingFeeMsat(amountMsat, fees);
+    return [NO_INBOUND_FEE, ...(channel.inboundFees ?? [])].some(
+      (inbound) => incoming.amountMsat >= amountMsat + totalFeeMsat(amountMsat, outboundMsat, inbound),
+    );
+  });
 
 /**
  * Returns why an HTLC cannot be forwarded, or undefined. Runs the checks for a forwarding node from
@@ -109,7 +117,7 @@ export function forwardingFailure(
     return { type: 'incorrect_cltv_expiry', cltvExpiry: outgoing.cltvExpiry, channelUpdate };
   }
   if (outgoing.cltvExpiry < blockHeight + MIN_OUTGOING_BLOCKS) return { type: 'expiry_too_soon', channelUpdate };
-  if (channel.isDisabled || !channel.isUsable) return channelFailure(channelUpdate);
+  if (channel.isDisabled || channel.isSwitchedOff === true || !channel.isUsable) return channelFailure(channelUpdate);
   if (incoming.cltvExpiry > blockHeight + MAX_HTLC_CLTV) return { type: 'expiry_too_far' };
   if (outgoing.amountMsat > policy.htlcMaximumMsat) return channelFailure(channelUpdate);
   return undefined;

@@ -10,6 +10,7 @@ import {
   type Sign,
   type SignatureClaim,
 } from './gossip-message.ts';
+import { encodeInboundFee, type InboundFee } from './inbound-fee.ts';
 
 type ChannelUpdate = MessageOf<'channel_update'>;
 
@@ -39,17 +40,20 @@ export interface ChannelPolicy {
   readonly htlcMaximumMsat: Msat;
   readonly feeBaseMsat: number;
   readonly feeProportionalMillionths: number;
+  readonly inboundFee?: InboundFee | undefined;
 }
 
 /** Makes and signs an update. */
 export function signChannelUpdate(policy: ChannelPolicy, signWithNodeKey: Sign): GossipOf<'channel_update'> {
-  const { direction, disabled, dontForward, ...fields } = policy;
+  const { direction, disabled, dontForward, inboundFee, ...fields } = policy;
+  const extension = encodeInboundFee(inboundFee);
   const unsigned: ChannelUpdate = {
     type: 'channel_update',
     signature: new Uint8Array(64),
     messageFlags: MUST_BE_ONE | (dontForward ? DONT_FORWARD : 0),
     channelFlags: (direction === 1 ? DIRECTION : 0) | (disabled ? DISABLE : 0),
     ...fields,
+    ...(extension && { extension }),
   };
   return signed(unsigned, signWithNodeKey);
 }

@@ -44,13 +44,16 @@ export const msat: Amount<Msat> = decimal(MAX_MSAT, 'millisatoshi', { 'x-unit': 
 export const feeBaseMsat: Amount<Msat> = decimal(0xffff_ffffn, 'millisatoshi', { 'x-unit': 'msat' satisfies Unit });
 /** Satoshi: a decimal string on the wire, a bigint in the node and the client. */
 export const sat: Amount<Sat> = decimal(MAX_SATOSHIS, 'satoshi', { 'x-unit': 'sat' satisfies Unit });
+const signed = (unit: Unit) =>
+  z
+    .codec(z.string().regex(/^(0|-?[1-9][0-9]{0,18})$/), z.bigint(), {
+      decode: (text) => BigInt(text),
+      encode: (value) => value.toString(),
+    })
+    .meta({ examples: ['-1000'], 'x-unit': unit });
 /** A change of an amount in satoshi, which may be negative. */
-export const signedSat: Amount<Sat> = z
-  .codec(z.string().regex(/^(0|-?[1-9][0-9]{0,18})$/), z.bigint(), {
-    decode: (text) => BigInt(text),
-    encode: (value) => value.toString(),
-  })
-  .meta({ examples: ['-1000'], 'x-unit': 'sat' satisfies Unit });
+export const signedSat: Amount<Sat> = signed('sat');
+export const signedMsat: Amount<Msat> = signed('msat');
 /**
  * A limit that a peer sets. 2^64 − 1, more than all bitcoin, means "no limit" (BOLT 2,
  * `max_htlc_value_in_flight_msat`).

@@ -101,6 +101,7 @@ function hubOf(count: number, termsOf: (index: number) => Fake = () => ({}), min
     purchases: () => [],
     mayCarryDust: () => true,
     blockHeight: () => 500,
+    delayedUpdate: () => undefined,
     policies: { of: () => ({}), olderFees: () => [] },
     updates: { theirs: ({ index }: Fake) => graph.policy(BigInt(index), 0) ?? POLICY },
     featuresOf: () => encodeFeatures({ option_route_blinding: 'optional' }),

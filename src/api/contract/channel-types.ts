@@ -16,6 +16,7 @@ import {
   paymentHash,
   sat,
   shortChannelId,
+  signedMsat,
   signedSat,
   stateValue,
   txid,
@@ -172,6 +173,10 @@ export const policy = z
     htlcMinimumMsat: limitMsat,
     htlcMaximumMsat: limitMsat,
     disabled: z.boolean(),
+    inboundFeeBaseMsat: signedMsat
+      .optional()
+      .meta({ description: 'Added to the fee of forwards that arrive over the channel; negative for a discount' }),
+    inboundFeeProportionalMillionths: z.int().optional().meta({ description: 'The same, in millionths' }),
   })
   .meta({
     id: 'Policy',
@@ -204,7 +209,15 @@ const followsBalance = z
   });
 
 export const localPolicy = policy
-  .extend({ followsBalance: followsBalance.optional().meta({ description: 'Absent if the fee is fixed' }) })
+  .extend({
+    followsBalance: followsBalance.optional().meta({ description: 'Absent if the fee is fixed' }),
+    forwarding: z.enum(['on', 'off']).optional().meta({ description: '`off` if the owner has switched it off' }),
+    ...withIso({
+      nextUpdateAt: unixSeconds.optional().meta({
+        description: 'Unix time in seconds when this policy is announced; present while the rate limit delays that',
+      }),
+    }),
+  })
   .meta({
     id: 'LocalPolicy',
     description: 'Our forwarding policy for the channel, as in our channel_update (BOLT 7)',

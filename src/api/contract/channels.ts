@@ -15,6 +15,7 @@ import {
   payeeRule,
   sat,
   shortChannelId,
+  signedMsat,
   txid,
 } from '../fields.ts';
 import { method } from '../method.ts';
@@ -143,6 +144,8 @@ const exampleDetail = {
 } satisfies z.input<typeof channelDetail>;
 
 const ppm = integer(0, 1_000_000);
+const NO_SURCHARGE =
+  'expected 0 or a negative number, a discount: payers that do not know inbound fees could not pay a surcharge';
 
 const closeResult = channelSummary
   .extend({
@@ -281,12 +284,13 @@ export const channelsMethods = {
     },
   }),
   setpolicy: method({
-    summary: 'Set the fees for forwarding payments through our channels',
+    summary: 'Set the fees and limits for forwarding payments through our channels',
     description:
       'Updates one channel, or all existing channels if you name none. Omitted options keep their values. New ' +
       'channels start with the [policy] table of runneld.toml.\n\n' +
       'With --follow-balance, the proportional fee rises from --min-ppm to --max-ppm as our local balance falls. ' +
-      '--ppm sets a fixed fee again. In the API, `followBalance: false` without a new fee keeps the current fee.',
+      '--ppm sets a fixed fee again. In the API, `followBalance: false` without a new fee keeps the current fee.\n\n' +
+      'The HTLC limits and --forwarding apply to forwards that leave over the channel, and not to our own payments.',
     http: { method: 'POST', path: '/v1/policy', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z
@@ -311,6 +315,24 @@ export const channelsMethods = {
         maxPpm: ppm.optional().meta({
           description: 'With --follow-balance: highest proportional fee, charged when nearly all funds are remote',
         }),
+        htlcMinimumMsat: msat.optional().meta({ description: 'Smallest HTLC to forward' }),
+        htlcMaximumMsat: msat.optional().meta({ description: 'Largest HTLC to forward' }),
+        resetHtlcLimits: z.boolean().optional().meta({ description: "Return to the channel's own HTLC limits" }),
+        forwarding: z.enum(['on', 'off']).optional().meta({ description: 'Switch forwarding off, or on again' }),
+        inboundFeeBaseMsat: signedMsat
+          .refine((value) => value <= 0n, { error: NO_SURCHARGE })
+          .refine((value) => value >= -(2n ** 31n), { error: 'expected a discount of at most 2147483648 msat' })
+          .optional()
+          .meta({
+            description: 'Discount for each forward that arrives over the channel: 0 or negative',
+            'x-unit': 'msat',
+          }),
+        inboundFeeProportionalMillionths: z
+          .int({ error: 'expected a whole number from -1000000 to 0' })
+          .min(-1_000_000, { error: 'expected a discount of at most 1000000 ppm' })
+          .max(0, { error: NO_SURCHARGE })
+          .optional()
+          .meta({ description: 'Proportional discount for those forwards, in millionths: 0 or negative' }),
       })
       .refine(
         ({ followBalance, feeProportionalMillionths }) =>
@@ -335,6 +357,10 @@ export const channelsMethods = {
         cltvExpiryDelta: '--cltv-delta <blocks>',
         minPpm: '--min-ppm <millionths>',
         maxPpm: '--max-ppm <millionths>',
+        htlcMinimumMsat: '--min-htlc-msat <msat>',
+        htlcMaximumMsat: '--max-htlc-msat <msat>',
+        inboundFeeBaseMsat: '--inbound-base-msat <msat>',
+        inboundFeeProportionalMillionths: '--inbound-ppm <millionths>',
       },
       example: `runnel setpolicy ${SCID} --base-msat 1000 --ppm 100 --cltv-delta 40`,
     },

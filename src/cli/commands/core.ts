@@ -34,7 +34,6 @@ import {
   renderInfo,
   renderLabel,
   renderPeers,
-  renderPolicies,
   renderStop,
 } from '../render/node.ts';
 import {
@@ -80,6 +79,7 @@ import {
 import { isAll } from '../splice-words.ts';
 import { close, open, openmany, splice } from './channels.ts';
 import { invoices, keysend, noteInbound, offer, pay, probe, rebalance, refund, route } from './payments.ts';
+import { setpolicy } from './setpolicy.ts';
 import { addtower, checkTowers } from './towers.ts';
 
 export const coreCommands = [
@@ -161,7 +161,7 @@ export const coreCommands = [
       openmany,
       channels: { text: renderChannels },
       channel: { text: renderChannel, brief: briefChannel },
-      setpolicy: { text: renderPolicies },
+      setpolicy,
       quiesce: { text: renderQuiescent },
       close,
       pending: { text: renderPending, brief: briefPending },

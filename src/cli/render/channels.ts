@@ -222,6 +222,10 @@ export function renderChannel(channel: Channel): string {
         ['fee (ppm)', policies.local.feeProportionalMillionths, policies.remote?.feeProportionalMillionths],
         ['follows the balance', renderFollowing(policies.local) ?? 'no', undefined],
         ['cltv_expiry_delta', policies.local.cltvExpiryDelta, policies.remote?.cltvExpiryDelta],
+        ['inbound fee', renderInboundFee(policies.local), renderInboundFee(policies.remote)],
+        ['smallest forward', formatMsat(policies.local.htlcMinimumMsat), msatCell(policies.remote?.htlcMinimumMsat)],
+        ['largest forward', formatMsat(policies.local.htlcMaximumMsat), msatCell(policies.remote?.htlcMaximumMsat)],
+        ['forwarding', policies.local.forwarding, undefined],
         ['disabled', policies.local.disabled, policies.remote?.disabled],
       ]),
     ),
@@ -229,6 +233,11 @@ export function renderChannel(channel: Channel): string {
     section('last journal entries', renderEntries(channel.journalTail)),
   );
   return parts.join('\n\n');
+}
+
+export function renderInboundFee(policy: Channel['policies']['remote']): string | undefined {
+  if (policy?.inboundFeeBaseMsat === undefined) return undefined;
+  return `${formatMsat(policy.inboundFeeBaseMsat)}, ${policy.inboundFeeProportionalMillionths} ppm`;
 }
 
 /** Says on one line how a fee follows the balance. */

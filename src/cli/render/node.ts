@@ -6,7 +6,6 @@ import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { counted, harmless, list, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { satCell } from './cells.ts';
-import { renderFollowing } from './channels.ts';
 import { fullNodeName } from './names.ts';
 import { renderAlarms } from './pending.ts';
 
@@ -124,19 +123,6 @@ export const renderPeers = ({ peers }: Output<'peers'>): string =>
       peer.relay === undefined ? peer.address : `through the relay ${peer.relay}`,
     ]),
     'No peers; `runnel connect <node id>@<host>:<port>` connects to one.',
-  );
-
-export const renderPolicies = ({ channels }: Output<'setpolicy'>): string =>
-  table(
-    ['CHANNEL', 'BASE FEE', 'PPM', 'CLTV DELTA', 'FOLLOWS THE BALANCE'],
-    channels.map(({ channelId, shortChannelId, policy }) => [
-      shortChannelId ?? channelId,
-      formatMsat(policy.feeBaseMsat),
-      policy.feeProportionalMillionths,
-      policy.cltvExpiryDelta,
-      renderFollowing(policy) ?? 'no',
-    ]),
-    'No channels. New channels use the [policy] of runneld.toml.',
   );
 
 export const renderGraph = ({ nodes, channels }: Output<'graph'>): string =>

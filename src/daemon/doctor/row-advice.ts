@@ -36,7 +36,7 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
   [/^(offers|payouts|tips)$/, 'the node ignores it: create a new one if you still need it'],
   [
     /^(forwarding_policies|balance_steps)$/,
-    'the channel has the default fees: set its fees again with `runnel setpolicy`',
+    'the channel has the default fees and limits, and forwards: set its policy again with `runnel setpolicy`',
   ],
   [
     /^(tower|revoked_states|held_states)/,

@@ -30,6 +30,7 @@ import { circuitRows } from '../../lightning/payments/storage/circuit-store.ts';
 import { invoiceRows } from '../../lightning/payments/storage/invoice-rows.ts';
 import { paymentRows } from '../../lightning/payments/storage/payment-rows.ts';
 import { tipRows } from '../../lightning/payments/tips/tip-store.ts';
+import { FEE_FORMATS } from '../../lightning/policies/forwarding-policies.ts';
 import { rateRows } from '../../lightning/rates/rate-store.ts';
 import { streamRows } from '../../lightning/streams/stream-store.ts';
 import { sessionRows } from '../../lightning/towers/lnd/session-store.ts';
@@ -79,8 +80,6 @@ const PLAIN: Readonly<Record<string, readonly string[]>> = {
   liquidity: ['short_channel_id_u64', 'direction'],
   liquidity_nodes: ['node_id'],
   balance_steps: ['channel_index'],
-  forwarding_policies: ['channel_index'],
-  older_fees: ['channel_index'],
   wallet_block_times: ['height'],
   wallet_cold_addresses: ['address_index'],
   wallet_cold_outputs: ['txid', 'output_index'],
@@ -138,5 +137,7 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   plainRows<{ created_ms: number; good: number }>('sales', ['created_ms', 'good'], {
     created_ms: (ms: number) => ms >= 0 && ms % 1_000 === 0,
   }),
+  plainRows<Record<string, unknown>>('forwarding_policies', ['channel_index'], FEE_FORMATS),
+  plainRows<Record<string, unknown>>('older_fees', ['channel_index'], FEE_FORMATS),
   ...Object.entries(PLAIN).map(([table, key]) => plainRows<Record<string, unknown>>(table, key)),
 ];

@@ -1,5 +1,14 @@
+import type { PaceLimit } from './pace.ts';
+
 /** Says how long the announcer waits before it publishes a change, and before it repeats a message. */
 export interface AnnouncerTimes {
+  /**
+   * The rate of each channel's updates, and of our node's announcements. Nodes drop what exceeds their limit, and do
+   * not ask for it again soon. lnd's limit is the strictest: 10 updates at once, then one a minute
+   * (`DefaultMaxChannelUpdateBurst`). Our burst leaves room for the updates that never wait: a channel's first, its
+   * last, and one that enables it again.
+   */
+  readonly pace: PaceLimit;
   /** If a peer reconnects within this time, the network never learns that it was offline. */
   readonly disableDelayMs: number;
   /** A peer that came back must stay this long before the network hears of it. The peer itself hears at once. */
@@ -28,6 +37,7 @@ export interface AnnouncerTimes {
 }
 
 export const defaultAnnouncerTimes: AnnouncerTimes = {
+  pace: { burst: 6, intervalMs: 60_000 },
   disableDelayMs: 5 * 60_000,
   enableDelayMs: 5_000,
   disableNowIntervalMs: 2 * 60_000,

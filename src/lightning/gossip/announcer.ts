@@ -1,4 +1,3 @@
-import { equals } from 'uint8arrays/equals';
 import type { ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import {
   assembleChannelAnnouncement,
@@ -6,14 +5,13 @@ import {
   type UnsignedChannelAnnouncement,
 } from '../../../protocols/gossip/channel-announcement.ts';
 import { signChannelUpdate } from '../../../protocols/gossip/channel-update.ts';
-import type { Sign } from '../../../protocols/gossip/gossip-message.ts';
-import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
-import { signNodeAnnouncement } from '../../../protocols/gossip/node-announcement.ts';
+import type { InboundFee } from '../../../protocols/gossip/inbound-fee.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { directionOf, type Direction, type EdgePolicy } from '../routing/graph/channel.ts';
 import { defaultAnnouncerTimes, type AnnouncerTimes } from './announcer-times.ts';
+import { NodeAnnouncer, type NodeAnnouncerOptions } from './node-announcer.ts';
+import { Pace } from './pace.ts';
 
 /** Describes one of our channels, with all that gossip says about it. */
 export interface AnnouncedChannel {
@@ -28,6 +26,9 @@ export interface AnnouncedChannel {
   readonly isPublic: boolean;
   /** True while the peer is connected and takes HTLCs. */
   readonly online: boolean;
+  /** True if the owner has switched forwarding off. */
+  readonly isSwitchedOff?: boolean | undefined;
+  readonly inboundFee?: InboundFee | undefined;
   readonly capacityMsat: Msat;
   /** The `max_htlc_value_in_flight_msat` that the peer sent. */
   readonly maxHtlcValueInFlightMsat: Msat;
@@ -35,29 +36,22 @@ export interface AnnouncedChannel {
   readonly policy: Omit<ForwardingPolicy, 'htlcMaximumMsat'> & Partial<Pick<ForwardingPolicy, 'htlcMaximumMsat'>>;
 }
 
-export interface NodeProfile {
-  readonly alias: string;
-  readonly rgbColor: Uint8Array;
-  readonly features: Uint8Array;
-  readonly addresses: readonly NodeAddress[];
+/** The contents of one of our `channel_update`s. */
+export interface OwnUpdate extends EdgePolicy {
+  readonly inboundFee?: InboundFee | undefined;
 }
 
-export interface AnnouncerOptions {
-  readonly self: NodeId;
+/** An update that waits for the rate limit. */
+export interface DelayedUpdate {
+  readonly untilMs: number;
+  /** The policy that others know meanwhile. */
+  readonly known: OwnUpdate;
+}
+
+export interface AnnouncerOptions extends NodeAnnouncerOptions {
   readonly chainHash: Uint8Array;
-  readonly clock: Clock;
-  /** Signs with the node's key. */
-  readonly sign: Sign;
-  readonly profile: () => NodeProfile;
-  /**
-   * These functions return what an earlier run published last, if that is known: our policy for a channel, and our
-   * node's announcement with its time.
-   */
-  readonly lastPolicy: (shortChannelId: bigint, direction: Direction) => EdgePolicy | undefined;
-  readonly lastNodeAnnouncement: () => Uint8Array | undefined;
-  readonly lastNodeTimestamp: () => number | undefined;
-  /** Publishes a message to the network, in the order of the calls. */
-  readonly publish: (message: Uint8Array) => void;
+  /** Returns the policy that an earlier run published last for a channel, if that is known. */
+  readonly lastPolicy: (shortChannelId: bigint, direction: Direction) => OwnUpdate | undefined;
   /** Sends a message to the channel's peer alone. */
   readonly sendToPeer: (peer: NodeId, message: Uint8Array) => void;
   readonly times?: Partial<AnnouncerTimes>;
@@ -69,7 +63,11 @@ interface Entry {
    * The policy that was published last, or sent to the peer before the announcement. Undefined if others may have lost
    * it.
    */
-  told: EdgePolicy | undefined;
+  told: OwnUpdate | undefined;
+  /** The last update that reached anybody. Unlike `told`, it is kept while the peer is offline. */
+  delivered: OwnUpdate | undefined;
+  readonly pace: Pace;
+  delayed: DelayedUpdate | undefined;
   toldTheWorld: boolean;
   /** The time in the last update, in seconds since 1970. */
   timestamp: number;
@@ -100,13 +98,14 @@ export class Announcer {
   readonly #options: AnnouncerOptions;
   readonly #times: AnnouncerTimes;
   readonly #channels = new Map<bigint, Entry>();
-  #nodeTimestamp = 0;
-  #nodeAnnouncedAt = -Infinity;
-  #cancelNodeTimer: () => void = () => {};
+  readonly #node: NodeAnnouncer;
 
   constructor(options: AnnouncerOptions) {
     this.#options = options;
     this.#times = { ...defaultAnnouncerTimes, ...options.times };
+    this.#node = new NodeAnnouncer(options, this.#times, () =>
+      [...this.#channels.values()].some(({ channel }) => channel.announced),
+    );
   }
 
   /**
@@ -123,7 +122,7 @@ export class Announcer {
     publish(assembleChannelAnnouncement(unsigned, bytesOf(self), ours, theirs).raw);
     const entry = this.#channels.get(unsigned.shortChannelId);
     if (entry !== undefined) this.setChannel({ ...entry.channel, announced: true });
-    this.#announceNodeAnew();
+    this.#node.announceAnew();
   }
 
   /**
@@ -135,19 +134,22 @@ export class Announcer {
     if (
       known !== undefined &&
       known.channel.announced === channel.announced &&
+      known.channel.online === channel.online &&
+      known.channel.isSwitchedOff === channel.isSwitchedOff &&
       isSamePolicy(this.#policy(known.channel), this.#policy(channel))
     )
       return;
     const entry = known ?? this.#newEntry(channel);
+    const wasSwitchedOff = entry.channel.isSwitchedOff === true;
     entry.channel = channel;
     this.#channels.set(channel.shortChannelId, entry);
-    this.#consider(entry);
+    this.#consider(entry, wasSwitchedOff);
   }
 
   /** Publishes the channel's policy again. Nodes drop an update that arrives before the channel's announcement. */
   repeatUpdate(shortChannelId: bigint): void {
     const entry = this.#channels.get(shortChannelId);
-    if (entry !== undefined) this.#tell(entry);
+    if (entry !== undefined) this.#send(entry);
   }
 
   /** Publishes nothing more under an id. Payers may go on using it, as they do after a splice. */
@@ -162,7 +164,7 @@ export class Announcer {
     if (entry === undefined) return;
     this.forgetChannel(shortChannelId);
     entry.channel = { ...entry.channel, online: false };
-    if (entry.toldTheWorld && entry.told?.disabled === false) this.#tell(entry);
+    if (entry.toldTheWorld && entry.told?.disabled === false) this.#send(entry);
   }
 
   /**
@@ -179,57 +181,23 @@ export class Announcer {
     this.#tell(entry);
   }
 
-  /**
-   * Publishes this node's name and addresses, and repeats them before they grow old. Other nodes ignore them until one
-   * of our channels is announced.
-   */
-  announceNode(): void {
-    const { clock, lastNodeTimestamp, publish } = this.#options;
-    this.#cancelNodeTimer();
-    if (![...this.#channels.values()].some(({ channel }) => channel.announced)) return;
-    // BOLT 7: an announcement's time must be later than in every announcement before. Other nodes accept a time however
-    // far ahead of the clock it is.
-    this.#nodeTimestamp = Math.max(this.#nowSeconds(), this.#nodeTimestamp + 1, (lastNodeTimestamp() ?? 0) + 1);
-    publish(this.#nodeAnnouncement(this.#nodeTimestamp));
-    this.#nodeAnnouncedAt = clock.now();
-    this.#announceNodeIn(this.#times.refreshMs);
+  /** Returns the channel's update that waits for the rate limit, if there is one. */
+  delayed(shortChannelId: bigint): DelayedUpdate | undefined {
+    return this.#channels.get(shortChannelId)?.delayed;
   }
 
-  /**
-   * Goes on from the node's announcement of an earlier run. Call this at a start, once the channels are set and the
-   * profile has its addresses. A changed profile is published at once, and again when the peers are likely to be back.
-   */
+  announceNode(): void {
+    this.#node.announce();
+  }
+
   resumeNode(): void {
-    const { lastNodeAnnouncement, lastNodeTimestamp } = this.#options;
-    const [last, timestamp = 0] = [lastNodeAnnouncement(), lastNodeTimestamp()];
-    // Signatures are deterministic, so the same profile gives the same bytes.
-    if (last !== undefined && equals(last, this.#nodeAnnouncement(timestamp)))
-      return this.#announceNodeIn(Math.min(this.#times.refreshMs, Math.max(0, this.#refreshInMs(timestamp))));
-    this.#announceNodeAnew();
+    this.#node.resume();
   }
 
   stop(): void {
-    this.#cancelNodeTimer();
+    this.#node.stop();
     for (const { cancelTimer } of this.#channels.values()) cancelTimer();
     this.#channels.clear();
-  }
-
-  /** Announces the node now, unless that has just happened, and in any case after a while. */
-  #announceNodeAnew(): void {
-    const { nodeIntervalMs } = this.#times;
-    // The absolute value counts, since the clock may have been set back meanwhile.
-    if (Math.abs(this.#options.clock.now() - this.#nodeAnnouncedAt) >= nodeIntervalMs) this.announceNode();
-    this.#announceNodeIn(nodeIntervalMs);
-  }
-
-  #announceNodeIn(delayMs: number): void {
-    this.#cancelNodeTimer();
-    this.#cancelNodeTimer = this.#options.clock.setTimer(delayMs, () => this.announceNode());
-  }
-
-  #nodeAnnouncement(timestamp: number): Uint8Array {
-    const { self, sign, profile } = this.#options;
-    return signNodeAnnouncement({ ...profile(), nodeId: bytesOf(self), timestamp }, sign).raw;
   }
 
   #newEntry(channel: AnnouncedChannel): Entry {
@@ -240,6 +208,9 @@ export class Announcer {
     return {
       channel,
       told,
+      delivered: told,
+      pace: new Pace(this.#options.clock, this.#times.pace, told && told.timestamp * 1_000),
+      delayed: undefined,
       toldTheWorld: told !== undefined,
       timestamp,
       latestTimestamp: timestamp,
@@ -249,20 +220,21 @@ export class Announcer {
   }
 
   /** Publishes what has changed: at once if we changed it, and later if the peer came or went. */
-  #consider(entry: Entry): void {
+  #consider(entry: Entry, wasSwitchedOff = false): void {
     const { channel } = entry;
     entry.cancelTimer();
+    entry.delayed = undefined;
     if (!channel.announced && !channel.online) {
       // The peer may come back from a backup, or as another program, so it gets the update again.
       entry.told = undefined;
       return;
     }
-    if (channel.announced && !entry.toldTheWorld) return this.#tell(entry);
+    if (channel.announced && !entry.toldTheWorld) return this.#send(entry);
     const { told } = entry;
     const now = this.#policy(channel);
     if (told === undefined || !isSamePolicy({ ...now, disabled: told.disabled }, told)) return this.#tell(entry);
     if (now.disabled !== told.disabled) {
-      if (!channel.announced) return this.#tell(entry);
+      if (!channel.announced || channel.isSwitchedOff === true || wasSwitchedOff) return this.#tell(entry);
       const delayMs = now.disabled ? this.#times.disableDelayMs : this.#times.enableDelayMs;
       return this.#later(entry, delayMs);
     }
@@ -298,8 +270,28 @@ export class Announcer {
     return timestamp * 1000 + this.#times.refreshMs - this.#options.clock.now();
   }
 
-  /** Publishes the current policy, and plans the next refresh. */
+  /** Publishes the current policy as soon as the rate limit allows. Changes made meanwhile go into the same update. */
   #tell(entry: Entry): void {
+    const waitMs = this.#cost(entry) === 0 ? 0 : entry.pace.waitMs();
+    if (waitMs === 0 || entry.delivered === undefined) return this.#send(entry);
+    entry.delayed = { untilMs: this.#options.clock.now() + waitMs, known: entry.delivered };
+    this.#later(entry, waitMs);
+  }
+
+  /**
+   * Returns how many updates the next one counts for. An update that disables the channel also pays for the update
+   * that enables it again, so that a working channel never stays disabled because of the rate limit.
+   */
+  #cost({ channel, delivered }: Entry): number {
+    const next = this.#policy(channel);
+    // An offline peer gets nothing, and a peer that already has this policy loses nothing by dropping the update.
+    if (!channel.announced && (!channel.online || (delivered !== undefined && isSamePolicy(delivered, next)))) return 0;
+    if (delivered === undefined || next.disabled === delivered.disabled) return 1;
+    return next.disabled ? 2 : 0;
+  }
+
+  /** Publishes the current policy now, and plans the next refresh. */
+  #send(entry: Entry): void {
     const { chainHash, sign, publish, sendToPeer } = this.#options;
     const { channel } = entry;
     const direction = this.#direction(channel);
@@ -311,8 +303,11 @@ export class Announcer {
     ).raw;
     const isFirstToPeer = !channel.announced && entry.timestamp === 0;
     const latestTimestamp = Math.max(entry.latestTimestamp, policy.timestamp);
+    entry.pace.charge(this.#cost(entry));
     Object.assign(entry, {
       told: policy,
+      delivered: channel.announced || channel.online ? policy : entry.delivered,
+      delayed: undefined,
       toldTheWorld: channel.announced,
       timestamp: policy.timestamp,
       latestTimestamp,
@@ -332,7 +327,7 @@ export class Announcer {
    * only in its time and in `dont_forward` (`IsKeepAliveUpdate`). It would keep the update that was for itself alone, and
    * pass that on, which other nodes refuse.
    */
-  #policy(channel: AnnouncedChannel): Omit<EdgePolicy, 'timestamp'> {
+  #policy(channel: AnnouncedChannel): Omit<OwnUpdate, 'timestamp'> {
     const { online, announced, isPublic, capacityMsat, maxHtlcValueInFlightMsat, policy } = channel;
     const {
       cltvExpiryDelta,
@@ -345,7 +340,8 @@ export class Announcer {
       value < least ? value : least,
     );
     return {
-      disabled: !online || upper < htlcMinimumMsat,
+      disabled: !online || channel.isSwitchedOff === true || upper < htlcMinimumMsat,
+      inboundFee: channel.inboundFee,
       cltvExpiryDelta,
       feeBaseMsat,
       feeProportionalMillionths,
@@ -373,7 +369,7 @@ export class Announcer {
   }
 }
 
-function isSamePolicy(a: Omit<EdgePolicy, 'timestamp'>, b: Omit<EdgePolicy, 'timestamp'>): boolean {
+function isSamePolicy(a: Omit<OwnUpdate, 'timestamp'>, b: Omit<OwnUpdate, 'timestamp'>): boolean {
   const fields = [
     'disabled',
     'cltvExpiryDelta',
@@ -382,5 +378,9 @@ function isSamePolicy(a: Omit<EdgePolicy, 'timestamp'>, b: Omit<EdgePolicy, 'tim
     'htlcMinimumMsat',
     'htlcMaximumMsat',
   ] as const;
-  return fields.every((field) => a[field] === b[field]);
+  return (
+    fields.every((field) => a[field] === b[field]) &&
+    a.inboundFee?.baseMsat === b.inboundFee?.baseMsat &&
+    a.inboundFee?.proportionalMillionths === b.inboundFee?.proportionalMillionths
+  );
 }

@@ -16,7 +16,7 @@ import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { directionOf } from '../routing/graph/channel.ts';
-import type { ChosenPolicy, ForwardingPolicies } from './forwarding-policies.ts';
+import type { ChosenPolicy, ForwardingPolicies, KnownFees } from './forwarding-policies.ts';
 
 export interface BalanceFeesOptions {
   readonly channels: Pick<ChannelManager, 'get'>;
@@ -27,6 +27,8 @@ export interface BalanceFeesOptions {
   readonly rate?: UpdateRate;
   /** Sends a `channel_update` with the channel's present policy. */
   readonly announce: (channel: LiveChannel) => void;
+  /** Returns the fees that the network still knows, if the channel's update is delayed. */
+  readonly knownFees: (channel: LiveChannel) => KnownFees | undefined;
 }
 
 /** Lets the fees of channels follow their balances. No other part applies the decisions of `followBalance`. */
@@ -66,16 +68,17 @@ export class BalanceFees {
   /** Sets the fee that the balance asks for. Must be called within a turn. */
   follow(channel: LiveChannel): void {
     const decision = this.#decide(channel);
-    if (decision.type === 'change') this.#options.policies.setStep(channel.index, decision.to);
+    const { policies, knownFees } = this.#options;
+    if (decision.type === 'change') policies.setStep(channel.index, decision.to, knownFees(channel));
   }
 
   /**
    * Sets the policy that the operator chose. If the fee begins to follow the balance, its first step is taken at once.
    */
   choose(channel: LiveChannel, changes: Partial<ChosenPolicy>): void {
-    const { policies, clock } = this.#options;
+    const { policies, clock, knownFees } = this.#options;
     const first = changes.follow && firstStep(shareOf(channel), this.#rate, clock.now());
-    policies.set(channel.index, changes, first);
+    policies.set(channel.index, changes, first, knownFees(channel));
   }
 
   /** The change that the balance asks for but the rate delays, if there is one. */

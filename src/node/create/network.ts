@@ -197,6 +197,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       dispatcher,
       ...(feeUpdateRate && { rate: feeUpdateRate }),
       announce: (channel) => announcements.update(channel),
+      knownFees: (channel) => announcements.delayed(channel.index)?.known,
     }),
   };
 }

@@ -89,6 +89,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
       announceUnusable(channel) {
         if (!waking.isAwaitedAtStart(channel.index)) announcements.disable(channel);
       },
+      delayedUpdate: (channelIndex) => announcements.delayed(channelIndex),
       isChainOld: () => waking.isChainOld,
       currentHeight: () => waking.currentHeight(),
     }),

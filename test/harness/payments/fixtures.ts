@@ -236,6 +236,7 @@ export class FakeNode {
       isChainOld: () => this.isChainOld,
       currentHeight: () => this.net.height - this.blocksBehind,
       lossOf: () => undefined,
+      inboundFees: () => [],
       byShortChannelId: (scid) => {
         const end = [...this.channels.ends.values()].find((candidate) => candidate.scid === scid);
         return end && ownChannel(end);

@@ -227,6 +227,8 @@ async function useFeatures(busy: BusyMesh): Promise<void> {
   await busy.call(bob, 'probe', { target: carol.nodeId, amountMsat: 1_000n });
   await busy.call(alice, 'message', { recipient: bob.nodeId, text: 'Lunch at noon?' });
   await busy.call(bob, 'order', { amountMsat: 1_000n, description: 'late', expirySeconds: 60 });
+  const htlcs = { htlcMinimumMsat: 1n, htlcMaximumMsat: 9_000_000n };
+  await busy.call(bob, 'setpolicy', { ...htlcs, inboundFeeBaseMsat: -5n, inboundFeeProportionalMillionths: -5 });
   await busy.call(bob, 'setpolicy', { feeBaseMsat: 500n, followBalance: true, minPpm: 10, maxPpm: 900 });
   await busy.call(bob, 'tip', {
     amountMsat: 100_000n,

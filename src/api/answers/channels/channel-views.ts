@@ -18,6 +18,7 @@ import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
+import { htlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import { hasLostState } from '../../../lightning/towers/tower-client.ts';
 import type { TowerStanding } from '../../../lightning/towers/towers.ts';
 import type { Output } from '../../contract.ts';
@@ -146,17 +147,23 @@ function policiesOf(node: ApiNode, data: ChannelData, value: ChannelSnapshot['va
 }
 
 export function localPolicy(node: ApiNode, data: ChannelData, disabled: boolean): ChannelDetail['policies']['local'] {
-  const { feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta } = node.policies.of(data.channelIndex);
+  const chosen = node.policies.of(data.channelIndex);
+  const { feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta, inboundFee, isSwitchedOff = false } = chosen;
   const followsBalance = followingOf(node, data);
-  const capacityMsat = toMsat(data.fundingSatoshis);
-  const allowedMsat = data.remote?.maxHtlcValueInFlightMsat ?? 0n;
+  const limits = htlcLimits(data, chosen);
+  const delayed = node.announcements.delayed(data.channelIndex);
   return {
     feeBaseMsat: BigInt(feeBaseMsat),
     feeProportionalMillionths,
     cltvExpiryDelta,
-    htlcMinimumMsat: data.remote?.htlcMinimumMsat ?? 0n,
-    htlcMaximumMsat: allowedMsat < capacityMsat ? allowedMsat : capacityMsat,
-    disabled,
+    ...limits,
+    disabled: disabled || isSwitchedOff || limits.htlcMinimumMsat > limits.htlcMaximumMsat,
+    forwarding: isSwitchedOff ? 'off' : 'on',
+    ...(inboundFee && {
+      inboundFeeBaseMsat: BigInt(inboundFee.baseMsat),
+      inboundFeeProportionalMillionths: inboundFee.proportionalMillionths,
+    }),
+    ...(delayed && { nextUpdateAt: Math.ceil(delayed.untilMs / 1_000) }),
     ...(followsBalance && { followsBalance }),
   };
 }

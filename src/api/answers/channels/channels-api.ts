@@ -1,6 +1,7 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { requireHtlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
 import type { NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
@@ -56,17 +57,22 @@ export function channelsApi(node: ApiNode): Methods {
       };
     },
 
-    async setpolicy({ channel: ref, feeBaseMsat, ...changes }) {
+    async setpolicy({ channel: ref, feeBaseMsat, inboundFeeBaseMsat, ...changes }) {
       const chosen = ref === undefined ? [...node.channels.all()] : [findLiveChannel(node, ref, { preferOpen: true })];
       const choice = defined({
         ...changes,
         ...(feeBaseMsat !== undefined && { feeBaseMsat: Number(feeBaseMsat) }),
+        ...(inboundFeeBaseMsat !== undefined && { inboundFeeBaseMsat: Number(inboundFeeBaseMsat) }),
       }) as PolicyChoice;
       await node.dispatcher.inTurn(() => {
-        const plan = chosen.map((channel) => ({
-          channel,
-          changes: policyChanges(node.policies.of(channel.index), choice),
-        }));
+        const plan = chosen.map((channel) => {
+          const { data, index } = channel;
+          const now = node.policies.of(index);
+          const planned = policyChanges(now, choice);
+          const name = data.shortChannelId === undefined ? hexOf(channelIdOf(data)) : formatScid(data.shortChannelId);
+          requireHtlcLimits(data, name, now, planned);
+          return { channel, changes: planned };
+        });
         for (const each of plan) node.balanceFees.choose(each.channel, each.changes);
       });
       for (const channel of chosen) node.balanceFees.policyChanged(channel);

@@ -7,8 +7,9 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
+import { htlcLimits } from '../../policies/htlc-limits.ts';
 import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
-import type { AnnouncedChannel, Announcer } from '../announcer.ts';
+import type { AnnouncedChannel, Announcer, DelayedUpdate } from '../announcer.ts';
 
 /** Gives the announcer this node's channels with their policies. */
 export class OwnAnnouncements {
@@ -51,6 +52,12 @@ export class OwnAnnouncements {
     if (id !== undefined) this.#announcer.disableNow(id);
   }
 
+  /** Returns the channel's update that waits for the rate limit, if there is one. */
+  delayed(channelIndex: number): DelayedUpdate | undefined {
+    const id = this.#told.get(channelIndex);
+    return id === undefined ? undefined : this.#announcer.delayed(id);
+  }
+
   /** Publishes the channel's announcement, which both peers have signed. */
   publish(channel: LiveChannel, shortChannelId: bigint, theirs: AnnouncementSignatures): void {
     const { keys, data } = channel;
@@ -78,6 +85,7 @@ export class OwnAnnouncements {
 
   #announced(channel: LiveChannel, data: NegotiatedChannel, shortChannelId: bigint): AnnouncedChannel {
     const { remote } = data;
+    const chosen = this.#policies.of(channel.index);
     return {
       shortChannelId,
       peer: hexOf(data.remoteNodeId),
@@ -85,9 +93,11 @@ export class OwnAnnouncements {
       isPublic: data.announce,
       // A pause is over before the network would have heard of it.
       online: channel.isUsable || (channel.isPaused && channel.value.connection === 'online'),
+      isSwitchedOff: chosen.isSwitchedOff,
+      inboundFee: chosen.inboundFee,
       capacityMsat: toMsat(data.fundingSatoshis),
       maxHtlcValueInFlightMsat: remote.maxHtlcValueInFlightMsat,
-      policy: { ...this.#policies.of(channel.index), htlcMinimumMsat: remote.htlcMinimumMsat },
+      policy: { ...chosen, ...htlcLimits(data, chosen) },
     };
   }
 }

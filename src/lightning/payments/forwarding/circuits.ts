@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
 import type { ReturnCode } from '../../../../machines/channel/effects.ts';
-import { chooseChannel } from '../../../../machines/forwarding/channel-choice.ts';
+import { chooseChannel, type Candidate } from '../../../../machines/forwarding/channel-choice.ts';
 import {
   type CircuitData,
   type CircuitEffect,
@@ -243,6 +243,9 @@ export class Circuits {
     // a long time after one failure.
     if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
+    const inboundFees = directory.inboundFees(incoming.channelIndex);
+    const discounted = (channel: OwnChannel): Candidate =>
+      inboundFees.length === 0 ? channel : { inboundFees, ...channel };
     const choice =
       named &&
       chooseChannel({
@@ -250,14 +253,18 @@ export class Circuits {
         outgoing,
         blockHeight,
         isBlinded: pathKey !== undefined,
-        named: typeof to === 'bigint' ? named : undefined,
-        toPeer: () => directory.toPeer(named.peer).filter((each) => !isBarred(each)),
+        named: typeof to === 'bigint' ? discounted(named) : undefined,
+        toPeer: () =>
+          directory
+            .toPeer(named.peer)
+            .filter((each) => !isBarred(each))
+            .map(discounted),
         refusedBy,
         admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex),
       });
     if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
     if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
-    const { channel, admission } = choice ?? { channel: named, admission: 'pass' };
+    const { channel, admission } = choice ?? { channel: named && discounted(named), admission: 'pass' };
     this.#send(circuit, {
       type: 'forward',
       onionRoutingPacket: onion,

@@ -7,13 +7,15 @@ import { breaksPeerReserve, receivableMsat } from '../../../../machines/channel/
 import { exceedsDustExposure } from '../../../../machines/channel/updates/dust.ts';
 import { isNearExposureLimit } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { once } from '../../../../protocols/once.ts';
-import { toMsat, type Msat, type NodeId } from '../../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { ChannelTest } from '../../channels/channel-table.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { DelayedUpdate } from '../../gossip/announcer.ts';
 import type { ChannelUpdates } from '../../gossip/own/channel-updates.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
+import { htlcLimits } from '../../policies/htlc-limits.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
 import { channelsInto, type ChannelGraph } from '../../routing/graph/channel-graph.ts';
 import { inboundCandidates } from '../receiving/inbound-candidates.ts';
@@ -34,6 +36,7 @@ export interface DirectoryOptions {
   readonly blockHeight: () => number;
   /** If the channel cannot carry HTLCs right now, sends a `channel_update` that disables the channel. */
   readonly announceUnusable: (channel: LiveChannel) => void;
+  readonly delayedUpdate: (channelIndex: number) => DelayedUpdate | undefined;
   /** Whether our chain tip is stale, meaning that we may be missing blocks above `blockHeight`. */
   readonly isChainOld: () => boolean;
   /**
@@ -57,8 +60,9 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     // the channel yet.
     if (remote === undefined || (data.shortChannelId === undefined && !data.localReady)) return [];
     const peer = channel.nodeId;
-    const capacityMsat = toMsat(data.fundingSatoshis);
-    const allowedMsat = remote.maxHtlcValueInFlightMsat;
+    const chosen = policies.of(channel.index);
+    // Payers cannot know a larger CLTV delta while its update is delayed, and a failure would not tell them either.
+    const knownDelta = options.delayedUpdate(channel.index)?.known.cltvExpiryDelta ?? Infinity;
     const theirs = updates.theirs(channel);
     const shortChannelId = inboundIdOf(channel);
     return [
@@ -66,10 +70,12 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         channelIndex: channel.index,
         peer,
         policy: {
-          htlcMinimumMsat: remote.htlcMinimumMsat,
-          htlcMaximumMsat: allowedMsat < capacityMsat ? allowedMsat : capacityMsat,
-          ...policies.of(channel.index),
+          feeBaseMsat: chosen.feeBaseMsat,
+          feeProportionalMillionths: chosen.feeProportionalMillionths,
+          cltvExpiryDelta: Math.min(chosen.cltvExpiryDelta, knownDelta),
+          ...htlcLimits(data, chosen),
         },
+        isSwitchedOff: chosen.isSwitchedOff,
         olderFees: policies.olderFees(channel.index),
         // Report a closing channel as disabled, as our `channel_update` does. A forward over such a channel then fails
         // as "disabled" rather than "unknown".
@@ -110,6 +116,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
         .filter(({ data }) => answersTo(data, scid))
         .flatMap(view)[0],
     byIndex: (channelIndex) => [channels.get(channelIndex) ?? []].flat().flatMap(view)[0],
+    inboundFees: (channelIndex) => policies.inboundFees(channelIndex),
     byPeer(peer) {
       const [best] = usableTo(peer);
       const [channel] = best === undefined ? [] : view(best);

@@ -3,6 +3,7 @@ import type { CircuitData, OutgoingHtlc } from '../../../../machines/forwarding/
 import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
 import type { Fees, ForwardingPolicy } from '../../../../machines/forwarding/rules.ts';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
+import type { InboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
 import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 
@@ -17,8 +18,10 @@ export interface OwnChannel {
    * `channel_update`.
    */
   readonly olderFees: readonly Fees[];
-  /** Whether our own `channel_update` marks the channel as disabled. */
+  /** Whether the channel is not in normal operation, for example because it is closing. */
   readonly isDisabled: boolean;
+  /** Whether the owner has switched forwarding off. Our own payments and incoming HTLCs still use the channel. */
+  readonly isSwitchedOff?: boolean | undefined;
   /**
    * Whether payments may use the channel. Normally, this requires that the peer is connected and the channel accepts
    * HTLCs. A brief interruption, such as quiescence for a splice, does not make the channel unusable.
@@ -77,6 +80,8 @@ export interface ChannelDirectory {
   /** Returns the announced channels that can currently carry payments to the given node. */
   channelsInto(nodeId: NodeId): InboundChannel[];
   byIndex(channelIndex: number): OwnChannel | undefined;
+  /** Returns the discounts that a forward may claim if it arrives over this channel: the present and recent ones. */
+  inboundFees(channelIndex: number): readonly InboundFee[];
   /** Returns how many channels accept HTLCs now or will do so shortly. */
   numUsable(): number;
   channels(): Iterable<OwnChannel>;

@@ -82,6 +82,15 @@ describe('what is checked before an HTLC is forwarded', () => {
     expect(failure({ incoming: { amountMsat: 1_010n }, outgoing: { amountMsat: 10n } })).toBeUndefined();
   });
 
+  it("honours an inbound discount with lnd's rounding, but never pays out more than came in", () => {
+    const paying = (amountMsat: bigint, baseMsat: number) =>
+      failure({ incoming: { amountMsat }, channel: { inboundFees: [{ baseMsat, proportionalMillionths: -999 }] } })
+        ?.type;
+    // 999 ppm of the amount and the outbound fee are 1000.1 msat.
+    expect([paying(1_000_050n, -50), paying(1_000_049n, -50)]).toEqual([undefined, 'fee_insufficient']);
+    expect([paying(1_000_000n, -5_000), paying(999_999n, -5_000)]).toEqual([undefined, 'fee_insufficient']);
+  });
+
   it('forwards to a payee that asks for 10 blocks, as Core Lightning does on regtest, from a payer that is behind', () => {
     const cltvExpiry = HEIGHT - 3 + 10;
     expect(failure({ incoming: { cltvExpiry: cltvExpiry + 40 }, outgoing: { cltvExpiry } })).toBeUndefined();

@@ -104,6 +104,7 @@ function directoryOf({ node }: Trio['bob']): ChannelDirectory {
   const { channels, policies, updates, options } = node;
   const still = {
     blockHeight: () => node.height,
+    delayedUpdate: () => undefined,
     announceUnusable: () => {},
     isChainOld: () => false,
     currentHeight: () => node.height,

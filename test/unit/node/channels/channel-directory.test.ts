@@ -29,6 +29,7 @@ function unwelcome(
     featuresOf: () => new Uint8Array(),
     blockHeight: () => 0,
     currentHeight: () => 0,
+    delayedUpdate: () => undefined,
     announceUnusable: () => {},
     isChainOld: () => isChainOld,
   });

@@ -98,9 +98,9 @@ describe('fees that were replaced', () => {
     for (let round = 0; round < 3; round++) policies.noteOlder(CHANNEL, fees(1, 1));
     expect(older(policies)).toEqual([fees(1, 1)]);
     for (let base = 0; base < 40; base++) policies.set(CHANNEL, { feeBaseMsat: base });
-    expect(older(policies)).toHaveLength(16);
+    expect(older(policies)).toHaveLength(20);
     expect(older(policies).at(-1)).toEqual(fees(38, 100));
-    expect(database.get<{ count: number }>('SELECT COUNT(*) AS count FROM older_fees')?.count).toBe(16);
+    expect(database.get<{ count: number }>('SELECT COUNT(*) AS count FROM older_fees')?.count).toBe(20);
   });
 });
 

@@ -146,16 +146,32 @@ export const workloadSteps = {
     },
   }),
   setPolicy: stepKind({
-    schema: fields('a policy', { ...peers, feeBaseMsat: amount('msat'), maxPpm: integer(11, 1_000_000).optional() }),
-    draw: (dice) => ({
-      ...anyPeers(dice),
-      feeBaseMsat: dice.random.between(0, 5_000),
-      maxPpm: dice.random.chance(60) ? dice.random.between(11, 20_000) : undefined,
+    schema: fields('a policy', {
+      ...peers,
+      feeBaseMsat: amount('msat'),
+      maxPpm: integer(11, 1_000_000).optional(),
+      discountPpm: integer(0, 1_000_000).optional(),
+      maxHtlcMsat: amount('msat').optional(),
+      forwarding: z.enum(['on', 'off']).optional(),
     }),
-    async run(stage, { a, b, feeBaseMsat, maxPpm }) {
+    draw(dice) {
+      const [pair, feeBaseMsat] = [anyPeers(dice), dice.random.between(0, 5_000)];
+      // The fee's last digit chooses the other controls.
+      const digit = feeBaseMsat % 10;
+      return {
+        ...pair,
+        feeBaseMsat,
+        maxPpm: dice.random.chance(60) ? dice.random.between(11, 20_000) : undefined,
+        discountPpm: digit < 5 ? feeBaseMsat : undefined,
+        maxHtlcMsat: digit === 5 ? 20_000_000 : undefined,
+        forwarding: digit === 6 ? ('off' as const) : ('on' as const),
+      };
+    },
+    async run(stage, { a, b, feeBaseMsat, maxPpm, discountPpm, maxHtlcMsat: htlcMaximumMsat, forwarding }) {
       const channel = await channelOf(stage, a, b, ['confirming', 'normal']);
       const following = maxPpm === undefined ? {} : { followBalance: true, minPpm: 10, maxPpm };
-      if (channel !== undefined) await stage.api(a).setpolicy({ channel, feeBaseMsat, ...following });
+      const controls = { inboundFeeProportionalMillionths: discountPpm && -discountPpm, htlcMaximumMsat, forwarding };
+      if (channel !== undefined) await stage.api(a).setpolicy({ channel, feeBaseMsat, ...following, ...controls });
     },
   }),
   setFeerate: stepKind({

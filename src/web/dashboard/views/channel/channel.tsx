@@ -7,6 +7,7 @@ import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
 import { stateTitle } from '../../../statechart/titles.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
+import { SetPolicy } from '../../actions/policy-actions.tsx';
 import { ReplaceFunding, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
 import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
@@ -161,6 +162,7 @@ function Head(props: {
               <SpliceOut client={client} channel={detail} peerName={peerName} />
             </>
           )}
+          {state === 'normal' && <SetPolicy client={client} channel={detail} peerName={peerName} />}
           {state === 'normal' && <CloseChannel client={client} channelId={channelId} peerName={peerName} />}
           <ForceClose client={client} channelId={channelId} peerName={peerName} />
         </div>
@@ -242,6 +244,19 @@ function Side({ title, capacityMsat, limits, policy }: SideProps) {
           'Balance-based fee':
             following &&
             `${following.minPpm} to ${following.maxPpm} ppm, step ${following.step} of ${following.numSteps}`,
+          'Inbound fee': policy?.inboundFeeBaseMsat && (
+            <>
+              <Sat msat={BigInt(policy.inboundFeeBaseMsat)} />, {policy.inboundFeeProportionalMillionths} ppm
+            </>
+          ),
+          Forwards:
+            policy?.forwarding === 'off'
+              ? 'switched off'
+              : policy && (
+                  <>
+                    <Sat msat={msatOf(policy.htlcMinimumMsat)} /> to <Sat msat={msatOf(policy.htlcMaximumMsat)} />
+                  </>
+                ),
           'CLTV delta': policy && `${policy.cltvExpiryDelta} blocks`,
         }}
       />

@@ -64,6 +64,7 @@ function setUp(slots = 483) {
         blockHeight: () => 500,
         channels: () => channels,
         byIndex: (index) => channels.find(({ channelIndex }) => channelIndex === index),
+        inboundFees: () => [],
         byShortChannelId: (id) => channels[Number(id) - 1],
         toPeer: (peer) => channels.filter((each) => each.peer === peer && each.isUsable),
         peerOf: (index) => channels[index - 1]?.peer,

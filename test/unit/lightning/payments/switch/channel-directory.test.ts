@@ -44,6 +44,7 @@ function setUp(
   const directory = channelDirectory(
     fake({
       announceUnusable,
+      delayedUpdate: () => undefined,
       channels: { ...fakeChannels(list), isFrozen: () => isFrozen },
       policies: { of: () => ({}), olderFees: () => [] },
       updates: { theirs: () => theirs, ours: () => filled(1) },
