@@ -144,7 +144,8 @@ export const paymentMachine = setup({
   actions: {
     findFirstRoutes: always(({ parts }) => ({ effects: [{ type: 'findRoutes', isFirst: parts.length === 0 }] })),
     findRoutes: always(() => ({ effects: [{ type: 'findRoutes', isFirst: false }] })),
-    sendParts: step('routesFound', ({ parts }, { routes }) => {
+    sendParts: step(['routesFound', 'routeGiven'], ({ parts }, event) => {
+      const routes = event.type === 'routeGiven' ? [event.route] : event.routes;
       const added = routes.map((route, index): PaymentPart => ({
         number: parts.length + index,
         route,
@@ -156,6 +157,11 @@ export const paymentMachine = setup({
     noteHtlc: step('htlcOffered', ({ parts }, { part, htlc }) => ({
       data: { parts: changePart(parts, part, { htlc }) },
     })),
+    noteLastChannel: step('partReturned', ({ parts }, { part, shortChannelId }) => {
+      const { route } = parts[part] as PaymentPart;
+      const hops = route.hops.map((hop) => (hop === route.hops.at(-1) ? { ...hop, shortChannelId } : hop));
+      return { data: { parts: changePart(parts, part, { route: { ...route, hops } }) } };
+    }),
     notePreimage: step('htlcFulfilled', ({ parts }, { part, paymentPreimage }) => ({
       data: { paymentPreimage, failure: undefined, parts: ended(parts, part, { kind: 'succeeded' }) },
     })),
@@ -166,6 +172,7 @@ export const paymentMachine = setup({
       data: { parts: ended(parts, part, { kind: 'arrived' }) },
     })),
     noteEnd: step('partFailed', (data, event) => ({ data: { failure: reasonToEnd(data, event) } })),
+    noteLastFailure: step('partFailed', (_, { failure }) => ({ data: { failure } })),
     noteNoRoute: step('noRoute', (data, { failure }) => ({ data: { failure: afterAttempts(data, failure) } })),
     awaitChannel: step('channelFull', (_, { shortChannelId }) => ({
       effects: [{ type: 'awaitChannel', shortChannelId }],
@@ -187,7 +194,7 @@ export const paymentMachine = setup({
     'A payment by this node. It finds routes, sends HTLCs along them, and tries again with the parts that fail.',
   context: ({ input }) => input,
   initial: 'routing',
-  on: { '*': { actions: 'reportUnexpected' } },
+  on: { partReturned: [stale, { actions: 'noteLastChannel' }], '*': { actions: 'reportUnexpected' } },
   states: {
     routing: {
       description:
@@ -197,6 +204,7 @@ export const paymentMachine = setup({
       on: {
         search: { actions: 'findFirstRoutes' },
         routesFound: { target: 'sending', actions: 'sendParts' },
+        routeGiven: { target: 'guided', actions: 'sendParts' },
         channelFull: [
           { guard: 'isNothingOut', target: 'queued', actions: 'awaitChannel' },
           { target: 'failing', actions: 'noteFull' },
@@ -257,6 +265,21 @@ export const paymentMachine = setup({
         htlcOffered: {},
         htlcFulfilled: fulfilled,
         partFailed: [stale, ...end, { target: 'routing', actions: ['notePartFailure', 'findRoutes'] }],
+      },
+    },
+    guided: {
+      description:
+        'The caller gives the route of each part, and may add parts up to the total. This node retries nothing, and ' +
+        'the payment fails when no part is left in flight. (BOLT 4, "Basic Multi-Part Payments")',
+      on: {
+        routeGiven: { actions: 'sendParts' },
+        htlcOffered: [stale, { actions: 'noteHtlc' }],
+        htlcFulfilled: fulfilled,
+        partFailed: [
+          stale,
+          { guard: 'isLastOutstanding', target: 'failed', actions: ['notePartFailure', 'noteLastFailure'] },
+          { actions: 'notePartFailure' },
+        ],
       },
     },
     failing: {

@@ -65,6 +65,10 @@ export type PaymentEvent =
   | { readonly type: 'search' }
   /** The router found routes for the whole amount that is not yet in flight. Each route becomes one part. */
   | { readonly type: 'routesFound'; readonly routes: readonly Route[] }
+  /** The caller gives the route of one part. Such a payment never searches for routes. */
+  | { readonly type: 'routeGiven'; readonly route: Route }
+  /** A part of a circular payment came back to this node, but over another channel than its route names. */
+  | { readonly type: 'partReturned'; readonly part: number; readonly shortChannelId: bigint }
   /**
    * The router found no route. `mayWait` is true if the payment has time left and a route may still appear. A route may
    * appear while the graph is still loading, or when a peer reconnects.
@@ -129,7 +133,7 @@ export type PaymentEffect =
 
 export type PaymentActor = ActorRefFrom<typeof paymentMachine>;
 
-/** Creates a payment. Its first event must be `search`. */
+/** Creates a payment. Its first event must be `search` or `routeGiven`. */
 export function createPayment(data: PaymentData, emit: (effect: PaymentEffect) => void): PaymentActor {
   return createActor(cachedLogic(paymentMachine), { input: { data, emit } }).start();
 }

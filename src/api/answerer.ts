@@ -63,7 +63,8 @@ export class Answerer<Table extends Methods> {
       ? begin(hangup)
       : this.#waiters.settled({
           begin: () => (isLong ? this.#longPoll(hangup, begin) : begin(hangup)) as Promise<Underway>,
-          look: (paymentHash) => look(this.#api, paymentHash),
+          look: (begun) => look(this.#api, begun),
+          ...(spec.waitsFor === 'part' && { isOver: hasPartFailed }),
           timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
           hangup,
         }));
@@ -104,18 +105,32 @@ const stopping = (): ApiError => new ApiError('unavailable', 'node_stopping', 't
 
 /** Looks up the present state of what a method waits for. */
 const lookAt = {
-  payment: (api: Api, paymentHash: string): Promise<Underway> => api.payment({ paymentHash }),
+  payment: (api: Api, { paymentHash }: Underway): Promise<Underway> => api.payment({ paymentHash }),
+  part: lookAtPart,
   refund: lookAtRefund,
   probe: lookAtProbe,
 };
 
-async function lookAtRefund(api: Api, returnHash: string): Promise<Output<'refund'>> {
+/** A failed payment may have been replaced by another caller's, which lacks this call's part. */
+async function lookAtPart(api: Api, begun: Underway): Promise<Underway> {
+  const { paymentHash, attempt } = begun as Output<'sendroute'>;
+  const part = { ...(await api.payment({ paymentHash })), attempt };
+  return attempt < part.attempts.length ? part : begun;
+}
+
+/** The caller must learn of a failed part at once, to replace it while the payee still waits for the rest. */
+function hasPartFailed(payment: Underway): boolean {
+  const { attempts, attempt } = payment as Output<'sendroute'>;
+  return attempts[attempt]?.status === 'failed';
+}
+
+async function lookAtRefund(api: Api, { paymentHash: returnHash }: Underway): Promise<Output<'refund'>> {
   const payment = await api.payment({ paymentHash: returnHash });
   const { invoices } = await api.invoices({ paymentHash: payment.refundOf });
   return { ...payment, ...refundAmountsOf(invoices[0] ?? {}) };
 }
 
-async function lookAtProbe(api: Api, paymentHash: string): Promise<Underway> {
+async function lookAtProbe(api: Api, { paymentHash }: Underway): Promise<Underway> {
   const {
     probes: [probe],
   } = await api.probes({ paymentHash });

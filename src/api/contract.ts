@@ -15,6 +15,7 @@ import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
 import { invoicesMethods } from './contract/invoices.ts';
 import { labelsMethods } from './contract/labels.ts';
+import { manualPaymentsMethods } from './contract/manual-payments.ts';
 import { messagesMethods } from './contract/messages.ts';
 import { momentsMethods } from './contract/moments.ts';
 import { nodeMethods } from './contract/node.ts';
@@ -81,6 +82,7 @@ export const coreContract = {
   ...labelsMethods,
   ...feedMethods,
   ...probesMethods,
+  ...manualPaymentsMethods,
   ...routesMethods,
   ...forwardsMethods,
   ...graphMethods,

@@ -205,8 +205,13 @@ const known: readonly {
   },
   { code: /^bolt12_(too_long|bad_amount|bad_quantity)$/, kind: 'invalid' },
   {
-    code: /^(amount_invalid|amount_not_asked|circle_invalid|preimage_wrong|records_invalid|split_invalid)$/,
+    code: /^(amount_invalid|amount_not_asked|amp_unsupported|circle_invalid|route_invalid|preimage_wrong|records_invalid|split_invalid)$/,
     kind: 'invalid',
+  },
+  {
+    code: /^invoice_needs_amp$/,
+    kind: 'invalid',
+    hint: 'pay it with `runnel pay --amp`, or ask for an ordinary invoice',
   },
   { code: /^payment_in_flight$/, hint: 'do not pay again yet; `runnel payment <payment hash>` shows the outcome' },
   {

@@ -79,8 +79,8 @@ export interface MethodSpec<Input extends z.ZodObject = z.ZodObject, Output exte
    * whatever changes the node, moves money on chain, or is new and not known to be safe.
    */
   readonly needs: Needs;
-  /** The server holds the answer until the payment, refund or probe that the method starts has ended. */
-  readonly waitsFor?: 'payment' | 'refund' | 'probe';
+  /** The server holds the answer until the payment, part, refund or probe that the method starts has ended. */
+  readonly waitsFor?: 'payment' | 'part' | 'refund' | 'probe';
   readonly spends?: Spending;
   /** What the method would do that a node in a browser cannot, such as 'send webhooks'. */
   readonly notInPlayground?: string;

@@ -19,7 +19,9 @@ interface Wait<Result> {
   /** Starts the payment or probe. */
   readonly begin: () => Promise<Result>;
   /** Returns the present state of the payment or probe. */
-  readonly look: (paymentHash: string) => Promise<Result>;
+  readonly look: (begun: Result) => Promise<Result>;
+  /** Ends the wait although the payment is in flight. It is asked after each change of the payment. */
+  readonly isOver?: (present: Result) => boolean;
   readonly timeoutMs: number;
   readonly hangup: Hangup;
 }
@@ -31,6 +33,7 @@ interface Wait<Result> {
  */
 export class PaymentWaiters {
   readonly #waiting = new Map<string, Set<() => void>>();
+  readonly #watching = new Set<(paymentHash: string) => void>();
   readonly #unsubscribe: () => void;
   readonly #clock: Clock;
   /** These payments and probes have ended lately. A full set is replaced, by which a call sees that it missed some. */
@@ -46,6 +49,7 @@ export class PaymentWaiters {
         this.#leadershipsLost++;
         this.#wakeAll();
       }
+      if (event.type === 'payment') for (const watch of this.#watching) watch(event.paymentHash);
       if ((event.type !== 'payment' && event.type !== 'probe') || event.status === 'inFlight') return;
       if (this.#recentEnds.size >= MAX_RECENT_ENDS) this.#recentEnds = new Set();
       this.#recentEnds.add(event.paymentHash);
@@ -54,7 +58,7 @@ export class PaymentWaiters {
   }
 
   /** Returns the payment or probe after its end, or in its present state when the time is up or the caller is gone. */
-  async settled<Result extends Underway>({ begin, look, timeoutMs, hangup }: Wait<Result>): Promise<Result> {
+  async settled<Result extends Underway>({ begin, look, isOver, timeoutMs, hangup }: Wait<Result>): Promise<Result> {
     const ends = this.#recentEnds;
     const leadershipsLost = this.#leadershipsLost;
     // The time counts from the call, since the invoice of an offer may take long to come.
@@ -63,7 +67,7 @@ export class PaymentWaiters {
     if (begun.status !== 'inFlight' || this.#closed || hangup.hasHappened) return begun;
     const { paymentHash } = begun;
     // An error would tell the caller that nothing is paid.
-    const present = (): Promise<Result> => look(paymentHash).catch(() => begun);
+    const present = (): Promise<Result> => look(begun).catch(() => begun);
     let stop = (): void => {};
     const woken = new Promise<void>((resolve) => {
       stop = resolve;
@@ -72,6 +76,13 @@ export class PaymentWaiters {
     this.#waiting.set(paymentHash, waiters.add(stop));
     const cancelTimer = this.#clock.setTimer(Math.max(0, deadlineMs - this.#clock.now()), stop);
     hangup.listeners.add(stop);
+    const watch = (changed: string): void => {
+      if (changed === paymentHash) void present().then((now) => isOver?.(now) === true && stop());
+    };
+    if (isOver !== undefined) {
+      this.#watching.add(watch);
+      watch(paymentHash);
+    }
     try {
       // The payment may have ended before this call was registered. A recent end may also be that of an earlier try.
       if (ends !== this.#recentEnds || ends.has(paymentHash)) {
@@ -83,6 +94,7 @@ export class PaymentWaiters {
       return hangup.hasHappened ? begun : await present();
     } finally {
       cancelTimer();
+      this.#watching.delete(watch);
       hangup.listeners.delete(stop);
       waiters.delete(stop);
       if (waiters.size === 0 && this.#waiting.get(paymentHash) === waiters) this.#waiting.delete(paymentHash);

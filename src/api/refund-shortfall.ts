@@ -18,7 +18,7 @@ export async function withShortfall(
   refund: Output<'refund'>,
 ): Promise<Output<'refund'>> {
   const { failure, leftMsat } = refund;
-  if (failure?.code !== 'no_route') return refund;
+  if (failure?.code !== 'no_route' && failure?.code !== 'insufficient_balance') return refund;
   // The payment's own amount may be lower, since a refund falls back to the sale less the price of its channel.
   const { amountMsat: askedMsat } = decodeInvoice(request.invoice);
   const neededMsat = askedMsat ?? request.amountMsat ?? leftMsat;

@@ -27,7 +27,8 @@ export function spendingOnce(client: Client): Client {
     if (spends === undefined) return [];
     const call = client[name] as Call;
     const guard: Call = (input) => {
-      if (name !== 'pay' || isInvoice((input as Input<'pay'>).invoice)) return unlessInDoubt(call, input, spends);
+      const { invoice, again } = input as Input<'pay'>;
+      if (name !== 'pay' || (isInvoice(invoice) && again !== true)) return unlessInDoubt(call, input, spends);
       const { idempotencyKey = randomUUID() } = input as Input<'pay'>;
       const hint = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}: it will not pay twice`;
       return unlessInDoubt(call, { ...(input as Input<'pay'>), idempotencyKey }, spends, hint);

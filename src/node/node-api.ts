@@ -14,6 +14,7 @@ import { messagesApi } from '../api/answers/messages-api.ts';
 import { overviewApi } from '../api/answers/overview-api.ts';
 import { decodeApi } from '../api/answers/payments/decode-api.ts';
 import { forwardsApi } from '../api/answers/payments/forwards-api.ts';
+import { manualPaymentsApi } from '../api/answers/payments/manual-payments-api.ts';
 import { offersApi } from '../api/answers/payments/offers-api.ts';
 import { ordersApi } from '../api/answers/payments/orders-api.ts';
 import { payApi } from '../api/answers/payments/pay-api.ts';
@@ -77,6 +78,7 @@ export function nodeApi(node: Node): NodeApi {
     ...tipsApi(node),
     ...feedApi(node),
     ...probesApi(node),
+    ...manualPaymentsApi(node),
     ...routesApi(node),
     ...forwardsApi(node),
     ...tokensApi(node),

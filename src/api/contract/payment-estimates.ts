@@ -22,6 +22,12 @@ export const paymentEstimatesMethods = {
       quantity: true,
       payerNote: true,
       maxFeeMsat: true,
+      firstChannels: true,
+      lastHop: true,
+      avoidNodes: true,
+      avoidChannels: true,
+      circular: true,
+      amp: true,
     }),
     output: z.object({
       invoice: z

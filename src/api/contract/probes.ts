@@ -20,6 +20,7 @@ import { method } from '../method.ts';
 import { ALICE, BOB, HASH } from './examples.ts';
 import { paging, skippedRows } from './lists.ts';
 import { exampleRoute, failure, learnt, limitFlags, limitsOfPayment, route, tokenId } from './payments.ts';
+import { steeringFields, steeringFlags } from './steering.ts';
 
 export const probeStatus = z.enum(['inFlight', 'arrived', 'failed']).meta({
   id: 'ProbeStatus',
@@ -137,11 +138,12 @@ export const probesMethods = {
       maxAttempts: integer(1, 100)
         .optional()
         .meta({ description: 'Maximum number of routes to try, 1 to 100 (default: 10)' }),
+      ...steeringFields,
     }),
     output: probe,
     cli: {
       args: ['target', 'amountMsat'],
-      flags: { amountMsat: '<sat>', maxAttempts: '--attempts <number>', ...limitFlags },
+      flags: { amountMsat: '<sat>', maxAttempts: '--attempts <number>', ...limitFlags, ...steeringFlags },
       example: `runnel probe ${BOB} 1000 --max-fee 10`,
     },
     example: { input: { target: BOB, amountMsat: '1000000', maxFeeMsat: '10000' }, output: exampleProbe },

@@ -3,7 +3,9 @@ import { z } from 'zod';
 import { channelRef, integer, msat, nodeRef, shortChannelId } from '../fields.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, SCID } from './examples.ts';
+import { keyFlag, paymentKey } from './idempotency.ts';
 import { examplePayment, exampleRoute, limitFlags, limitsOfPayment, payment, route } from './payments.ts';
+import { avoidFields, avoidFlags, finalCltvDelta, finalCltvFlag, steeringFields, steeringFlags } from './steering.ts';
 
 const chancePpm = integer(0, 1_000_000);
 
@@ -97,6 +99,8 @@ export const routesMethods = {
         .optional()
         .meta({ description: 'Split the amount into up to this many parts, 1 to 16 (default: 1)' }),
       why: z.boolean().optional().meta({ description: 'Show what each channel adds to the score' }),
+      finalCltvDelta: finalCltvDelta(42),
+      ...steeringFields,
       ...weights,
     }),
     output: z.object({
@@ -117,6 +121,8 @@ export const routesMethods = {
         maxFeeMsat: limitFlags.maxFeeMsat,
         maxCltvExpiryDelta: limitFlags.maxCltvExpiryDelta,
         maxParts: '--parts <number>',
+        ...finalCltvFlag,
+        ...steeringFlags,
         ...weightFlags,
       },
       example: `runnel route ${BOB} 1000 --count 3 --why`,
@@ -130,7 +136,8 @@ export const routesMethods = {
     summary: 'Move balance from one of our channels to another',
     description:
       'Makes a circular payment: the money leaves through one channel and comes back through another. Give --from, ' +
-      '--to or both. The nodes in between charge their usual fees.',
+      '--to or both. The nodes in between charge their usual fees. If the last peer returns the money over a ' +
+      'channel that you did not allow, the node refuses it and pays no fee.',
     http: { method: 'POST', path: '/v1/payments/rebalance', onlyReads: false, needsChain: true },
     waitsFor: 'payment',
     spends: { done: 'the payment was made', shownBy: '`runnel payments`' },
@@ -144,11 +151,20 @@ export const routesMethods = {
         .optional()
         .meta({ description: 'Channel through which the money comes back (default: any other than --from)' }),
       ...limitsOfPayment,
+      ...avoidFields,
+      idempotencyKey: paymentKey,
     }),
     output: payment,
     cli: {
       args: ['amountMsat'],
-      flags: { amountMsat: '<sat>', from: '--from <channel>', to: '--to <channel>', ...limitFlags },
+      flags: {
+        amountMsat: '<sat>',
+        from: '--from <channel>',
+        to: '--to <channel>',
+        ...limitFlags,
+        ...avoidFlags,
+        ...keyFlag,
+      },
       example: `runnel rebalance 50000 --from ${SCID} --to 104x1x0 --max-fee 20`,
     },
     example: {

@@ -78,8 +78,20 @@ import {
 } from '../render/wallet.ts';
 import { isAll } from '../splice-words.ts';
 import { close, open, openmany, splice } from './channels.ts';
-import { invoices, keysend, noteInbound, offer, pay, probe, rebalance, refund, route } from './payments.ts';
 import { setpolicy } from './setpolicy.ts';
+import {
+  invoices,
+  keysend,
+  noteInbound,
+  offer,
+  pay,
+  payhash,
+  probe,
+  rebalance,
+  refund,
+  route,
+  sendroute,
+} from './payments.ts';
 import { addtower, checkTowers } from './towers.ts';
 
 export const coreCommands = [
@@ -267,6 +279,8 @@ export const coreCommands = [
     topic: { word: 'routes', title: 'Routes and fees' },
     entries: {
       route,
+      sendroute,
+      payhash,
       probe,
       probes: { text: renderProbes },
       graph: { text: renderGraph },

@@ -41,13 +41,33 @@ export const pay: CommandOf<'pay'> = {
   },
   after(payment, call) {
     checkPayment(payment, call);
-    if (payment.alreadyPaid === true) call.note('This invoice was paid before. Nothing was sent now.\n');
+    if (payment.alreadyPaid === true)
+      call.note(
+        `This invoice was paid before. Nothing was sent now.${payment.amp ? ' To pay it once more, add --again.' : ''}\n`,
+      );
   },
 };
 
 export const keysend: CommandOf<'keysend'> = {
   ...paying,
   answer: ({ client, progress, input }) => showing(progress, 'paying …', () => client.keysend(input)),
+};
+
+export const payhash: CommandOf<'payhash'> = {
+  ...paying,
+  answer: ({ client, progress, input }) =>
+    followPayment(client, progress, input.paymentHash, () => client.payhash(input)),
+};
+
+export const sendroute: CommandOf<'sendroute'> = {
+  ...paying,
+  answer: ({ client, progress, input }) => showing(progress, 'paying …', () => client.sendroute(input)),
+  after(payment, call) {
+    const failure = payment.attempts[payment.attempt]?.failure;
+    if (payment.status !== 'inFlight' || failure === undefined) return checkPayment(payment, call);
+    const hint = 'other parts are still in flight; send this part again over another route';
+    throw new NotDoneError(exitStatus.failed, failure.code, `the part failed: ${failure.message}`, hint);
+  },
 };
 
 export const rebalance: CommandOf<'rebalance'> = {

@@ -140,7 +140,7 @@ export const renderOutcome = (payment: Payment, aliases?: Aliases): string => wi
 function withAttempts(payment: Payment, aliases?: Aliases, failure?: string): string {
   const head = list({
     ...resultFacts(payment),
-    'payment hash': payment.paymentHash,
+    ...hashFact(payment),
     description: payment.description,
     ...requestLines(payment),
     label: payment.label,
@@ -164,6 +164,8 @@ function withAttempts(payment: Payment, aliases?: Aliases, failure?: string): st
   });
   return [head, ...attempts].join('\n\n');
 }
+
+const hashFact = ({ amp, paymentHash }: Payment) => ({ [amp === true ? 'AMP set id' : 'payment hash']: paymentHash });
 
 const resultFacts = (payment: Payment) => ({
   status: payment.alreadyPaid === true ? 'paid before; nothing was sent now' : payment.status,
@@ -196,7 +198,7 @@ function briefFacts(payment: Payment, aliases: Aliases | undefined) {
     description: payment.description,
     label: payment.label,
     'refund of': payment.refundOf,
-    'payment hash': payment.paymentHash,
+    ...hashFact(payment),
     preimage: payment.preimage,
     ...successFacts(payment),
   };

@@ -74,6 +74,7 @@ const PLAIN: Readonly<Record<string, readonly string[]>> = {
   circuit_totals: ['state', 'hour'],
   invoice_totals: ['state', 'is_hold'],
   payment_totals: ['purpose', 'state'],
+  payment_part_hashes: ['htlc_hash'],
   sale_sources: ['shop'],
   backup_copies: ['node_id'],
   found_copies: ['node_id'],

@@ -6,6 +6,7 @@ import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import { PAID_PART, PART_MSAT } from '../../lightning/payments/storage/compact-texts.ts';
+import { PAYMENT_OF_HTLC } from '../../lightning/payments/storage/schema.ts';
 import { CIRCUIT_COLUMNS, type CircuitRow } from './lightning-entries.ts';
 
 /** An HTLC that was fulfilled, in one of our channels. */
@@ -81,7 +82,8 @@ export class HtlcBookings {
       `SELECT channel_index, htlc_u64, ${PART_MSAT} AS amount_msat, ${PAID_PART} AS is_paid,
          IIF(state = 'succeeded', finished_ms, NULL) AS booked_ms
        FROM payments CROSS JOIN payment_parts USING (created_ms, payment_hash)
-       WHERE payments.payment_hash = ? AND htlc_u64 IS NOT NULL`,
+       WHERE payments.payment_hash = ${PAYMENT_OF_HTLC} AND htlc_u64 IS NOT NULL`,
+      paymentHash,
       paymentHash,
     );
     if (!parts.some((part) => part.channel_index === channelIndex && part.htlc_u64 === id)) return undefined;

@@ -11,7 +11,10 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `paths_unusable`: no blinded path of the invoice can be used
  * - `parts_required`: the invoice must be paid in several parts, but only one part is allowed
  * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
- * - `circle_invalid`: no circular rebalance is possible between these channels
+ * - `circle_invalid`: no circular payment is possible with these channels or this invoice
+ * - `route_invalid`: the caller's route or constraints cannot be used
+ * - `no_route`, `insufficient_balance`: the caller's hops cannot carry the amount
+ * - `invoice_needs_amp`, `amp_unsupported`: the payer must ask for AMP if the invoice requires it, and not otherwise
  * - `payment_in_flight`: a payment with the same hash is in flight, and the payee would be paid twice
  * - `already_paid`: another way of the same payment request is paid
  * - `payment_archived`: a payment with the same hash has succeeded, and its record is in the archive
@@ -46,6 +49,11 @@ export type PaymentErrorCode =
   | 'parts_required'
   | 'probe_blinded'
   | 'circle_invalid'
+  | 'route_invalid'
+  | 'no_route'
+  | 'insufficient_balance'
+  | 'invoice_needs_amp'
+  | 'amp_unsupported'
   | 'payment_in_flight'
   | 'already_paid'
   | 'payment_archived'
@@ -82,10 +90,14 @@ export class PaymentError extends RunnelError {
 }
 
 /** Creates the error for a payment hash (hex) that already has a payment in flight. */
-export const stillInFlight = (paymentHash: string): PaymentError =>
-  new PaymentError('payment_in_flight', `a payment with the payment hash ${paymentHash} is still in flight`, {
-    paymentHash,
-  });
+export const stillInFlight = (paymentHash: string, detail?: string): PaymentError =>
+  new PaymentError(
+    'payment_in_flight',
+    `a payment with the payment hash ${paymentHash} is still in flight${detail === undefined ? '' : `, ${detail}`}`,
+    {
+      paymentHash,
+    },
+  );
 
 /** Creates the error for an invoice whose request was paid by the payment with this hash (hex). */
 export const paidAnotherWay = (paymentHash: string): PaymentError =>

@@ -5,7 +5,6 @@ import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/
 import type { RouteRequest } from '../routing/route-request.ts';
 import type { Spender } from './budgets/budget.ts';
 import type { DayLimits } from './budgets/budgets.ts';
-import { PaymentError } from './errors.ts';
 import type { LaneCounts } from './forwarding/lanes.ts';
 import type { AllowanceRecord } from './http-records/allowances.ts';
 import { Purchases } from './http-records/purchases.ts';
@@ -13,20 +12,21 @@ import type { InTurnPayments } from './in-turn-payments.ts';
 import type { InvoiceRequest, JitHint } from './receiving/invoice-maker.ts';
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
 import { Alternatives } from './sending/alternatives.ts';
+import type { RebalanceRequest } from './sending/circles.ts';
 import type { IdempotencyKey } from './sending/idempotency-keys.ts';
-import { expiryMs, paymentHashOf } from './sending/payable.ts';
+import { expiryMs } from './sending/payable.ts';
 import {
   planInvoice,
-  planKeysend,
   routeRequestFor,
   type FindRouteRequest,
+  type HashRequest,
   type KeysendRequest,
   type Payer,
   type PaymentPlan,
   type PayRequest,
 } from './sending/payment-request.ts';
-import { planProbe, type ProbeRequest } from './sending/probe.ts';
-import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode } from './sending/rebalancing.ts';
+import { PaymentStarter, type GivenRouteCall, type InvoiceCall, type PayOnce } from './sending/payment-starter.ts';
+import type { ProbeRequest } from './sending/probe.ts';
 import { Refunds, type RefundRequest } from './sending/refunds.ts';
 import { missing } from './storage/archived.ts';
 import type { StoredPayment } from './storage/payment-store.ts';
@@ -45,15 +45,6 @@ interface Label {
   readonly label?: string;
 }
 
-interface PayOnce {
-  readonly key?: IdempotencyKey;
-  /**
-   * True if we have just requested this invoice from the payee, and so expect it to be unpaid. If we turn out to have
-   * paid it already, `pay` throws instead of returning the earlier payment.
-   */
-  readonly isNew?: boolean;
-}
-
 /**
  * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to `HtlcSwitch`.
  * The dispatcher also reaches `HtlcSwitch` and its actors through this class.
@@ -66,6 +57,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   readonly #payer: Payer;
   readonly #refunds: Refunds;
   readonly #actors: HtlcSwitch;
+  readonly #starter: PaymentStarter;
 
   constructor(options: PaymentServiceOptions) {
     super(options.database);
@@ -92,6 +84,14 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
       onSettled: (paymentHash) => this.#refunds.invoiceSettled(paymentHash),
     });
     this.alternatives = new Alternatives(options.database, this.#actors.payments);
+    this.#starter = new PaymentStarter({
+      ...options,
+      payer: this.#payer,
+      actors: this.#actors,
+      alternatives: this.alternatives,
+      labels,
+      store: stores.payments,
+    });
     this.inTurnApi = this.#actors.inTurnApi((request) => planInvoice(request, this.#payer, this.#actors.moment()));
   }
 
@@ -176,52 +176,35 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
    *
    * Rejects with `InvoiceError`, `OfferError`, `PaymentError` or `TokenError`, in which case nothing is sent.
    */
-  async pay(
-    { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
-    tokenId?: number,
-  ): Promise<PaymentRecord> {
-    const once = (): Uint8Array => {
-      const earlier = key && this.#standingOf(key);
-      if (earlier !== undefined) return earlier;
-      let plan: PaymentPlan;
-      try {
-        plan = this.inTurnApi.plan(request);
-      } catch (error) {
-        if (isNew) throw error;
-        return this.#paidBefore(request.invoice, error);
-      }
-      if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
-        throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
-      this.alternatives.check(request.invoice);
-      const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
-      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
-      return paymentHash;
-    };
-    return this.getPayment(await this.#actors.begin(once));
+  async pay(call: InvoiceCall, tokenId?: number): Promise<PaymentRecord> {
+    return this.getPayment(await this.#actors.begin(() => this.#starter.pay(call, tokenId)));
+  }
+
+  /** Plans the payment of an invoice as `pay` does. Must run in a turn. */
+  plan(request: PayRequest): PaymentPlan {
+    return this.#starter.planInvoice(request);
   }
 
   /** Returns the pending or successful payment with this idempotency key, if any. Throws `PaymentError`. */
   paymentOfKey(key: IdempotencyKey): PaymentRecord | undefined {
-    const paymentHash = this.#standingOf(key);
+    const paymentHash = this.#starter.standingOf(key);
     return paymentHash && this.getPayment(paymentHash);
   }
 
-  /** Starts a keysend payment (bLIP 3). Resolves and rejects as `pay` does. */
-  async keysend(
-    { label, key, ...request }: KeysendRequest & Label & Pick<PayOnce, 'key'>,
-    tokenId?: number,
-  ): Promise<PaymentRecord> {
-    const once = (): Uint8Array => {
-      const earlier = key && this.#standingOf(key);
-      if (earlier !== undefined) return earlier;
-      const plan = planKeysend(request, this.#options.randomBytes, this.#actors.moment());
-      if (request.preimage !== undefined && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
-        throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
-      const paymentHash = this.#pay(plan, tokenId, label);
-      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
-      return paymentHash;
-    };
-    return this.getPayment(await this.#actors.begin(once));
+  /** Starts a keysend payment (bLIP 3) or a spontaneous AMP payment. Resolves and rejects as `pay` does. */
+  async keysend(call: KeysendRequest & PayOnce, tokenId?: number): Promise<PaymentRecord> {
+    return this.getPayment(await this.#actors.begin(() => this.#starter.keysend(call, tokenId)));
+  }
+
+  /** Starts paying a hash without an invoice. Resolves and rejects as `pay` does. */
+  async payHash(call: HashRequest & PayOnce, tokenId?: number): Promise<PaymentRecord> {
+    return this.getPayment(await this.#actors.begin(() => this.#starter.payHash(call, tokenId)));
+  }
+
+  /** Sends one part of a payment over the caller's route, and resolves with its number. Rejects as `pay` does. */
+  async sendRoute(call: GivenRouteCall, tokenId?: number): Promise<readonly [PaymentRecord, attempt: number]> {
+    const { paymentHash, number } = await this.#actors.begin(() => this.#starter.sendRoute(call, tokenId));
+    return [this.getPayment(paymentHash), number];
   }
 
   /**
@@ -279,26 +262,15 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
    * sends nothing and rejects with `InvoiceError`, `PaymentError` or `RoutingError`.
    */
   async probe(request: ProbeRequest, tokenId?: number): Promise<ProbeRecord> {
-    const { randomBytes } = this.#options;
-    const plan = (): PaymentPlan => planProbe(request, this.#payer, randomBytes, this.#actors.moment());
-    return this.getProbe(await this.#begin(plan, tokenId));
+    return this.getProbe(await this.#actors.begin(() => this.#starter.probe(request, tokenId)));
   }
 
   /**
    * Starts a circular rebalance, out over one channel and back over another. Rejects with `PaymentError` if the
    * channels are unsuitable, in which case nothing is sent.
    */
-  async rebalance(request: RebalanceRequest, ours: OwnNode, tokenId?: number): Promise<PaymentRecord> {
-    checkRebalancing(request, ours);
-    const plan = (): PaymentPlan => {
-      const { invoice = '' } = this.#actors.invoices.create({
-        amountMsat: request.amountMsat,
-        description: 'rebalance',
-      });
-      return planRebalancing(planInvoice({ ...request, invoice }, this.#payer, this.#actors.moment()), request, ours);
-    };
-    // Create the invoice and start the payment in one turn, so that both are stored atomically.
-    return this.getPayment(await this.#begin(plan, tokenId));
+  async rebalance(call: RebalanceRequest & PayOnce, tokenId?: number): Promise<PaymentRecord> {
+    return this.getPayment(await this.#actors.begin(() => this.#starter.rebalance(call, tokenId)));
   }
 
   /** Builds the router request for a route query, without paying. Throws `PaymentError` or `RoutingError`. */
@@ -382,57 +354,5 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
 
   protected override findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
     return this.#actors.payments.justWritten(paymentHash) ?? super.findPayment(paymentHash);
-  }
-
-  /** Starts the payment in a turn. Resolves with the payment hash once the payment is on disk. */
-  #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
-    return this.#actors.begin(() => this.#pay(plan(), tokenId, label));
-  }
-
-  #pay(planned: PaymentPlan, tokenId: number | undefined, label: string | undefined): Uint8Array {
-    try {
-      this.#actors.payments.pay({ tokenId, ...planned });
-    } catch (error) {
-      if (planned.search.request.circular === true) this.#actors.invoices.withdraw(planned.paymentHash);
-      throw error;
-    }
-    if (label !== undefined && !this.#isPaidByOther(planned.paymentHash, tokenId))
-      this.labels.set('payment', planned.paymentHash, label);
-    return planned.paymentHash;
-  }
-
-  /**
-   * Looks for an earlier payment of an invoice that we cannot pay now. `refusal` is the error that prevents us from
-   * paying.
-   * - If we have already paid the invoice, returns the payment hash.
-   * - If a payment is still pending, throws `payment_in_flight`.
-   * - Otherwise, throws `refusal`.
-   *
-   * In the first two cases, throwing `refusal` could mislead the caller into paying a second time. For an invoice from
-   * another network, however, we always throw `refusal`.
-   */
-  #paidBefore(invoice: string, refusal: unknown): Uint8Array {
-    if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
-    const paymentHash = paymentHashOf(invoice);
-    if (this.alternatives.paidAmong([paymentHash]) !== undefined) return paymentHash;
-    this.alternatives.check(invoice);
-    throw refusal;
-  }
-
-  /** Returns the hash of the payment made with this idempotency key, if that payment is in flight or has succeeded. */
-  #standingOf(key: IdempotencyKey): Uint8Array | undefined {
-    const paymentHash = this.#actors.keys.paymentOf(key);
-    const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
-    return state === undefined || state === 'failed' ? undefined : paymentHash;
-  }
-
-  /**
-   * Returns true if `tokenId` is a restricted API token, and a different token has already paid this hash. A restricted
-   * token must not change the label of another token's payment.
-   */
-  #isPaidByOther(paymentHash: Uint8Array, tokenId: number | undefined): boolean {
-    if (tokenId === undefined) return false;
-    const paid = this.stores.payments.get(paymentHash);
-    return paid?.state === 'succeeded' && paid.tokenId !== tokenId;
   }
 }

@@ -14,6 +14,8 @@ export type PaymentStatus = 'inFlight' | 'succeeded' | 'failed';
 export interface AttemptRecord {
   readonly status: PaymentStatus;
   readonly route: Route;
+  /** The hash of the HTLC, if it differs from the payment's, as in AMP. */
+  readonly paymentHash?: Uint8Array | undefined;
   readonly failure: PaymentFailure | undefined;
   /** What the router learned about the route's channels from this attempt. */
   readonly learnt: readonly Finding[];
@@ -32,6 +34,8 @@ export interface PaymentRecord {
   /** The fees of the parts that succeeded or are in flight. */
   readonly feeMsat: Msat;
   readonly isKeysend: boolean;
+  /** For an AMP payment, `paymentHash` is the set id, and `preimage` is that of one part. */
+  readonly isAmp?: boolean;
   /**
    * Whether the payment uses blinded paths. If so, `payee` is the invoice's signing key, which is not necessarily a
    * node id.

@@ -1,4 +1,5 @@
 import type { Route } from '../../../machines/payment/route.ts';
+import type { AmpRecord } from '../../../protocols/onion/amp.ts';
 import { encodePayload, type FinalPayload, type HopPayload as Payload } from '../../../protocols/onion/payload.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { RawRecord } from '../../../protocols/wire/tlv.ts';
@@ -21,6 +22,7 @@ export interface PayeeDetails {
   readonly paymentMetadata?: Uint8Array;
   /** A payment without an invoice carries its own preimage. */
   readonly keysendPreimage?: Uint8Array;
+  readonly amp?: AmpRecord;
   readonly customRecords?: readonly RawRecord[];
 }
 
@@ -122,13 +124,14 @@ export function framed(payloadBytes: number): number {
 }
 
 function payeeRecords(
-  { paymentSecret, paymentMetadata, keysendPreimage, customRecords }: PayeeDetails,
+  { paymentSecret, paymentMetadata, keysendPreimage, amp, customRecords }: PayeeDetails,
   totalMsat: Msat,
 ): Partial<FinalPayload> {
   return {
     ...(paymentSecret === undefined ? {} : { paymentData: { paymentSecret, totalMsat } }),
     ...(paymentMetadata === undefined ? {} : { paymentMetadata }),
     ...(keysendPreimage === undefined ? {} : { keysendPreimage }),
+    ...(amp === undefined ? {} : { amp }),
     ...(customRecords === undefined ? {} : { customRecords }),
   };
 }

@@ -58,6 +58,25 @@ export interface ReservedLiquidity extends ChannelDirection {
   readonly amountMsat: Msat;
 }
 
+/** A node on a route that the payer has chosen, and optionally the channel that leads to it. */
+export interface ViaHop {
+  readonly nodeId: NodeId;
+  readonly shortChannelId?: bigint | undefined;
+}
+
+/** The payer's own constraints on a route. Our channels are named by `LocalChannel.shortChannelId`. */
+export interface Steering {
+  readonly firstChannels?: readonly bigint[] | undefined;
+  /** The node before the payee. */
+  readonly lastHop?: NodeId | undefined;
+  /** The channels over which a circular payment may return. */
+  readonly lastChannels?: readonly bigint[] | undefined;
+  readonly avoidNodes?: readonly NodeId[] | undefined;
+  readonly avoidChannels?: readonly bigint[] | undefined;
+  /** All hops of the route, with the payee as the last. No node occurs twice. */
+  readonly via?: readonly ViaHop[] | undefined;
+}
+
 /** This request asks for one path that carries one HTLC to the payee. */
 export interface RouteRequest {
   readonly payee: NodeId;
@@ -87,6 +106,7 @@ export interface RouteRequest {
   /** Routes end in these paths, whose terms include the payee's delta. `payee` only says who signed the invoice then. */
   readonly blindedPaths?: readonly BlindedTail[];
   readonly exclude?: Exclusions;
+  readonly steering?: Steering | undefined;
   readonly reserved?: readonly ReservedLiquidity[];
   readonly policyOverrides?: readonly PolicyOverride[];
   /**
@@ -119,7 +139,7 @@ export const DEFAULT_FINAL_EXTRA_BYTES = 42;
  */
 export const MAX_WEIGHT = 1_000_000_000;
 /** No invoice carries more hops than this. The bound is against hostile ones. */
-const MAX_HINT_HOPS = 400;
+export const MAX_HINT_HOPS = 400;
 
 /**
  * Throws `RoutingError` `invalid_route_request` for values that no payment can have. Hostile route hints are stopped

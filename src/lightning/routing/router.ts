@@ -1,5 +1,5 @@
 import type { Route } from '../../../machines/payment/route.ts';
-import type { Msat, NodeId } from '../../../protocols/units.ts';
+import { maxOf, sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { findBlindedParts } from './blinded/find-blinded-parts.ts';
 import { diagnose, type Diagnosis, type Retry } from './diagnosis/diagnose.ts';
@@ -17,6 +17,7 @@ import { REASONS, type NoRoute } from './no-route.ts';
 import { findParts, type FoundParts } from './parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from './route-request.ts';
 import { findPath, findPaths, type FoundRoute, type PathContext, type RouteResult } from './search/find-path.ts';
+import { mayLeaveBy } from './steering.ts';
 import { DEFAULT_WEIGHTS, Prices, type Weights } from './weights.ts';
 
 /** The router works with these parts and holds no other state. */
@@ -64,14 +65,23 @@ export class Router {
 
   /** Explains why `findParts` returned `result`. This takes several searches, so call it once, when the payment ends. */
   diagnose(request: RouteRequest, maxParts: number, result: NoRoute, retry?: Retry): Diagnosis {
-    return (
-      this.#diagnoses.spend(() => this.#diagnose(request, maxParts, result, retry)) ?? { cause: REASONS[result.reason] }
-    );
-  }
-
-  #diagnose(request: RouteRequest, maxParts: number, result: NoRoute, retry: Retry | undefined): Diagnosis {
     const { channelStandings, localChannels } = this.#options;
     const standings = channelStandings?.() ?? localChannels().map(standingOf);
+    const diagnosis = this.#diagnoses.spend(() => this.#diagnose(standings, request, maxParts, result, retry));
+    // This sum needs no trial search, so it holds even if there was no time for a diagnosis.
+    const allowed = standings.filter((channel) => mayLeaveBy(request.steering ?? {}, channel));
+    const balanceMsat = sumOf(allowed.map(({ freeBalanceMsat }) => maxOf(freeBalanceMsat, 0n)));
+    const lacksBalance = balanceMsat < request.amountMsat && result.reason !== 'payee_is_self';
+    return { cause: REASONS[result.reason], ...diagnosis, ...(lacksBalance && { lacksBalance }) };
+  }
+
+  #diagnose(
+    standings: readonly ChannelStanding[],
+    request: RouteRequest,
+    maxParts: number,
+    result: NoRoute,
+    retry: Retry | undefined,
+  ): Diagnosis {
     const search: Search = request.blindedPaths === undefined ? findParts : findBlindedParts;
     const offline = retry?.offlineHops.flatMap(([from, to]) => this.#channelsBetween(from, to, request)) ?? [];
     const channels = [...(retry?.failedChannels ?? []), ...offline];

@@ -221,13 +221,14 @@ export class FakeNode {
   #directory(): ChannelDirectory {
     const ownChannel = ({ index, peer, link, scid, isShuttingDown = false }: EndRow): OwnChannel => ({
       channelIndex: index,
+      shortChannelId: scid,
       peer: this.net.node(peer).nodeId,
       policy: this.policies.get(index) ?? DEFAULT_POLICY,
       olderFees: this.olderFees.get(index) ?? [],
       isDisabled: isShuttingDown,
       isUsable: this.isOnline(link),
       isAnnounced: this.net.graph.channel(scid) !== undefined,
-      receivableMsat: 1_000n,
+      receivableMsat: 1_000_000_000n,
       inbound: { shortChannelId: scid, feeBaseMsat: 1_000, feeProportionalMillionths: 100, cltvExpiryDelta: 40 },
       inboundLimits: DEFAULT_POLICY,
     });

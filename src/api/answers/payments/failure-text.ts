@@ -78,6 +78,7 @@ export function failureText({ attempts, failure }: PaymentRecord | ProbeRecord, 
   if (last === undefined) return sentences(failure.cause ?? firstSentence(failure.message), failure.advice);
   const cause = attemptFailureText(last.route, last.failure, nameOf);
   switch (failure.code) {
+    case 'insufficient_balance':
     case 'no_route':
       // If our own channel has refused the attempt, its advice comes first.
       if (last.failure.advice !== undefined) return sentences(cause, last.failure.advice);

@@ -1,19 +1,18 @@
-import { equals, fromString } from 'uint8arrays';
-import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { equals } from 'uint8arrays';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { INVOICE_FIELDS } from '../../../../protocols/offer/fields.ts';
 import { invoiceForm, readStoredInvoice } from '../../../../protocols/offer/invoice.ts';
 import { writePayerProof } from '../../../../protocols/offer/payer-proof.ts';
-import { sumOf, type Msat } from '../../../../protocols/units.ts';
+import { sumOf } from '../../../../protocols/units.ts';
 import { Hangup } from '../../../common/hangup.ts';
-import { firstWayOf, mayHaveWays } from '../../../common/input/payment-code.ts';
+import { mayHaveWays } from '../../../common/input/payment-code.ts';
 import { refundAmountsOf } from '../../../common/paid-amount.ts';
 import { paidAnotherWay, PaymentError } from '../../../lightning/payments/errors.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import { defaultMaxFeeMsat } from '../../../lightning/payments/sending/fee-limit.ts';
 import type { IdempotencyKey } from '../../../lightning/payments/sending/idempotency-keys.ts';
 import { paymentHashOf } from '../../../lightning/payments/sending/payable.ts';
-import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/sending/payment-request.ts';
+import { DEFAULT_TIMEOUT_SECONDS, type PayRequest } from '../../../lightning/payments/sending/payment-request.ts';
 import type { Input, NodeApi, Output } from '../../contract.ts';
 import { DEFAULT_PROOF_PARTS, PROOF_PARTS } from '../../contract/payer-proof.ts';
 import type { ApiNode } from '../../core-parts.ts';
@@ -21,9 +20,11 @@ import { ApiError } from '../../errors.ts';
 import { PAY_GRACE_MS, PaymentWaiters } from '../../payment-waiters.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import { findHash } from '../refs/find-hash.ts';
-import { defined, paymentView, routeView } from './payment-views.ts';
+import { keyOf } from './payment-keys.ts';
+import { begunView, defined, paymentView, routeView } from './payment-views.ts';
 import { WaySearch, type Candidate } from './payment-ways.ts';
 import { noRouteError } from './routes-api.ts';
+import { withSteering } from './steering.ts';
 
 type PayInput = Omit<Input<'pay'>, 'idempotencyKey'> & { readonly key: IdempotencyKey | undefined };
 
@@ -47,10 +48,11 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' |
         return begunView(node, meanwhile);
       }
     },
-    async estimatepayment({ invoice, maxFeeMsat, ...terms }, caller, hangup) {
-      const search = new WaySearch(node, invoice, { hangup, isShown: true, ...terms });
+    async estimatepayment({ invoice, amountMsat, quantity, payerNote, ...input }, caller, hangup) {
+      const choices = defined(withSteering(node, input));
+      const search = new WaySearch(node, invoice, { hangup, isShown: true, amountMsat, quantity, payerNote });
       if (earlierPayment(node, search, caller?.id) !== undefined) throw paidBefore(false);
-      const found = await search.run((candidate) => estimate(node, candidate, maxFeeMsat));
+      const found = await search.run((candidate) => estimate(node, candidate, choices));
       return { ...found, ...(search.ways.hasMore && { hasOtherWays: true }) };
     },
     // This stores nothing: the payer's key follows from the seed and the invoice.
@@ -90,17 +92,6 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' |
   };
 }
 
-/** The limits of fee and time are no terms of a key: a payer may raise them when it tries again. */
-export function keyOf(
-  key: string,
-  { invoice, amountMsat, quantity = 1, payerNote }: Input<'pay'>,
-  tokenId?: number,
-): IdempotencyKey {
-  // A URI counts as its first way.
-  const terms = JSON.stringify([firstWayOf(invoice), amountMsat?.toString(), quantity, payerNote]);
-  return { key, tokenId, terms: sha256(fromString(terms)) };
-}
-
 /**
  * Returns the payment of a URI that is paid already. Throws if one of its ways is in flight. The payment of another
  * token is not passed off as the caller's own, since that token could have made up a URI with the same invoice.
@@ -121,7 +112,9 @@ function earlierPayment({ payments }: ApiNode, search: WaySearch, tokenId?: numb
 /** Pays a request. If it may have several ways, this waits for the end of each payment before it begins the next. */
 async function payRequest(node: ApiNode, input: PayInput, tokenId: number | undefined, hangup = new Hangup()) {
   const { payments, options } = node;
-  const { quantity, payerNote, invoice: text, ...request } = input;
+  const { quantity, payerNote, invoice: text, ...request } = withSteering(node, input);
+  if (request.again === true && request.amp !== true)
+    throw new ApiError('invalid', 'invalid_request', '--again needs --amp, since no other invoice may be paid twice');
   const { amountMsat, timeoutSeconds = DEFAULT_TIMEOUT_SECONDS } = request;
   const search = new WaySearch(node, text, { amountMsat, timeoutSeconds, quantity, payerNote, hangup });
   const pay = async (candidate: Candidate): Promise<Output<'pay'>> =>
@@ -137,7 +130,7 @@ async function payRequest(node: ApiNode, input: PayInput, tokenId: number | unde
     return await search.run(async (candidate) => {
       const payment = await waiters.settled({
         begin: () => pay(candidate),
-        look: async (paymentHash) => paymentView(payments.getPayment(bytesOf(paymentHash)), node),
+        look: async ({ paymentHash }) => paymentView(payments.getPayment(bytesOf(paymentHash)), node),
         timeoutMs: deadlineMs - options.clock.now(),
         hangup,
       });
@@ -153,21 +146,19 @@ async function payRequest(node: ApiNode, input: PayInput, tokenId: number | unde
   }
 }
 
-/** Shows the payment that `pay` has begun or found. A payment that begins now is in flight at first. */
-const begunView = (node: ApiNode, payment: PaymentRecord): Output<'pay'> => ({
-  ...paymentView(payment, node),
-  ...(payment.status === 'succeeded' && { alreadyPaid: true }),
-});
-
 /** Plans the payment of an invoice as `pay` does, and stops before the first HTLC. */
-async function estimate(node: ApiNode, { invoice, amountMsat: givenMsat, isNew }: Candidate, maxFeeMsat?: Msat) {
+async function estimate(
+  node: ApiNode,
+  { invoice, amountMsat: givenMsat, isNew }: Candidate,
+  choices: Omit<PayRequest, 'invoice'>,
+) {
   const { inTurnApi } = node.payments;
   const paymentHash = paymentHashOf(invoice);
   const { amountMsat, payee, description, search } = await inTurnApi.command(() => {
     // This comes before the expiry, which would invite the payer to ask for another invoice and pay again.
     node.payments.alternatives.check(invoice);
     if (node.payments.alternatives.paidAmong([paymentHash]) !== undefined) throw paidBefore(isNew);
-    return inTurnApi.plan(defined({ invoice, amountMsat: givenMsat, maxFeeMsat }));
+    return node.payments.plan(defined({ invoice, amountMsat: givenMsat, ...choices }));
   });
   const result = node.router.findParts(search.request, search.maxParts);
   if (!result.found) throw noRouteError(node, search.request, search.maxParts, result);
@@ -177,7 +168,7 @@ async function estimate(node: ApiNode, { invoice, amountMsat: givenMsat, isNew }
     destination: payee,
     amountMsat,
     feeMsat: sumOf(result.parts.map(({ route }) => routeView(route).feeMsat)),
-    maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
+    maxFeeMsat: choices.maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
     ...defined({ description, destinationAlias: aliasOf(node, payee) }),
     ...(search.request.blindedPaths !== undefined && { blinded: true }),
   };

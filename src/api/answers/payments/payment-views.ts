@@ -68,6 +68,12 @@ export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
   };
 }
 
+/** Shows the payment that a call has begun or found. A payment that begins now is in flight at first. */
+export const begunView = (node: NodeNames, payment: PaymentRecord): Output<'pay'> => ({
+  ...paymentView(payment, node),
+  ...(payment.status === 'succeeded' && { alreadyPaid: true }),
+});
+
 export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentView {
   const nameOf: NodeName = (nodeId) => nodeName(node, nodeId);
   const { status, feeMsat, isKeysend, isBlinded, refundOf, preimage, attempts, label } = payment;
@@ -79,6 +85,7 @@ export function paymentView(payment: PaymentRecord, node: NodeNames): PaymentVie
     ...asked,
     feeMsat,
     keysend: isKeysend,
+    ...(payment.isAmp && { amp: true }),
     ...(isBlinded && { blinded: true }),
     ...(refundOf && { refundOf: hexOf(refundOf) }),
     ...(label !== undefined && { label }),
@@ -108,13 +115,14 @@ export function paymentFacts(record: PaymentRecord | ProbeRecord, node: NodeName
 }
 
 function attemptView(
-  { status, route, failure, learnt }: AttemptRecord,
+  { status, route, paymentHash, failure, learnt }: AttemptRecord,
   nameOf: NodeName,
 ): PaymentView['attempts'][number] {
   const failedHop = failedHopOf(route, failure);
   return {
     status,
     route: routeView(route),
+    ...(paymentHash && { paymentHash: hexOf(paymentHash) }),
     ...(failure && { failure: failureView(failure, attemptFailureText(route, failure, nameOf)) }),
     ...(failedHop !== undefined && { failedHop }),
     learnt: learnt.map((lesson) => learntView(lesson, nameOf)),

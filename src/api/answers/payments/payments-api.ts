@@ -18,9 +18,10 @@ import { findHash } from '../refs/find-hash.ts';
 import { findPayee } from '../refs/find-node.ts';
 import { invoiceTermsOf } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
-import { keyOf } from './pay-api.ts';
+import { keyFor } from './payment-keys.ts';
 import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
+import { withSteering } from './steering.ts';
 
 type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'onion' | 'label'>;
 type PaymentView = Output<'payment'>;
@@ -69,10 +70,12 @@ export function paymentsApi(node: ApiNode): Methods {
       return { paymentHash: hexOf(found), ...(label !== '' && { label }) };
     },
     keysend: async ({ nodeId, records = [], idempotencyKey, ...input }, caller) => {
-      const request = { ...defined(input), nodeId: findPayee(node, nodeId), customRecords: records.map(readRecord) };
-      const terms = { invoice: [request.nodeId, input.preimage, ...records].join(), amountMsat: input.amountMsat };
-      const once = idempotencyKey === undefined ? {} : { key: keyOf(idempotencyKey, terms, caller?.id) };
-      return view(await payments.keysend({ ...once, ...request }, caller?.id));
+      if (input.amp === true ? input.preimage !== undefined : (input.maxParts ?? 1) > 1)
+        throw new ApiError('invalid', 'invalid_request', 'several parts need --amp, and --amp excludes --preimage');
+      const payee = findPayee(node, nodeId);
+      const key = keyFor(idempotencyKey, [payee, input.preimage, ...records], input.amountMsat, caller?.id);
+      const call = { ...defined({ key, ...withSteering(node, input) }), nodeId: payee };
+      return view(await payments.keysend({ ...call, customRecords: records.map(readRecord) }, caller?.id));
     },
     payments: async ({ status, ...query }, caller) => {
       const own = seesAll(caller) ? undefined : caller?.id;
@@ -105,6 +108,8 @@ function layerView({ nodeId, payload }: HopPayload): Output<'onion'>['layers'][n
     ['current_path_key', records.currentPathKey],
     ['payment_metadata', records.paymentMetadata],
     ['keysend_preimage', records.keysendPreimage],
+    ['amp_root_share', records.amp?.rootShare],
+    ['amp_set_id', records.amp?.setId],
     ...customRecords.map(({ type, value }) => [String(type), value] as const),
   ];
   return defined({

@@ -14,6 +14,7 @@ import { findNode } from '../refs/find-node.ts';
 import { attemptFailureText } from './failure-text.ts';
 import { learntView, type NodeName } from './learnt-view.ts';
 import { defined, failedHopOf, failureView, paymentFacts, routeView } from './payment-views.ts';
+import { withSteering } from './steering.ts';
 
 type Methods = Pick<NodeApi, 'probe' | 'probes'>;
 type ProbeView = Output<'probe'>;
@@ -30,7 +31,7 @@ export function probesApi(node: ApiNode): Methods {
   return {
     probe: async ({ target, ...input }, caller) => {
       const payee = target.length > LONGEST_NODE_REF ? target : findNode(node, target);
-      const request = { ...(defined(input) as Omit<ProbeRequest, 'target'>), target: payee };
+      const request = { ...(defined(withSteering(node, input)) as Omit<ProbeRequest, 'target'>), target: payee };
       return view(await payments.probe(request, caller?.id));
     },
     probes: async ({ paymentHash, ...query }) => {

@@ -1,7 +1,5 @@
-import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import { localChannels } from '../../../lightning/channels/local-channels.ts';
 import type { FindRouteRequest } from '../../../lightning/payments/sending/payment-request.ts';
 import type { NoRoute } from '../../../lightning/routing/no-route.ts';
 import type { RouteRequest } from '../../../lightning/routing/route-request.ts';
@@ -9,9 +7,10 @@ import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weight
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
-import { findChannel } from '../refs/find-channel.ts';
 import { findNode } from '../refs/find-node.ts';
-import { defined, paymentView, routeView } from './payment-views.ts';
+import { keyFor } from './payment-keys.ts';
+import { begunView, defined, routeView } from './payment-views.ts';
+import { ownChannelId, withSteering } from './steering.ts';
 
 type Methods = Pick<NodeApi, 'route' | 'rebalance'>;
 type Shown = Output<'route'>['routes'][number];
@@ -28,7 +27,7 @@ export function routesApi(node: ApiNode): Methods {
         timeValuePpb: timeValuePpb ?? standard.timeValuePpb,
       };
       const request = payments.routeRequestFor({
-        ...(defined(question) as FindRouteRequest),
+        ...(defined(withSteering(node, question)) as FindRouteRequest),
         nodeId: findNode(node, question.nodeId),
         weights,
       });
@@ -41,26 +40,12 @@ export function routesApi(node: ApiNode): Methods {
         routes: routes.map((route) => weighed(node, route, weights, why === true)),
       };
     },
-    rebalance: async ({ from, to, ...request }, caller) => {
-      const scidOf = (ref: string | undefined): bigint | undefined => {
-        if (ref === undefined) return undefined;
-        const { data } = findChannel(node, ref, { preferOpen: true }).snapshot;
-        const shortChannelId = ownIdOf(data);
-        if (shortChannelId === undefined || !data.localReady)
-          throw new ApiError(
-            'refused',
-            'channel_not_usable',
-            'expected an open channel, but this channel is not open yet',
-          );
-        return shortChannelId;
-      };
-      const circle = { from: scidOf(from), to: scidOf(to) };
-      const payment = await payments.rebalance(
-        { ...defined(request), ...defined(circle) },
-        { self: node.nodeId, channels: localChannels(node.channels) },
-        caller?.id,
-      );
-      return paymentView(payment, node);
+    rebalance: async ({ from, to, idempotencyKey, ...request }, caller) => {
+      const [fromId, toId] = [from, to].map((ref) => (ref === undefined ? undefined : ownChannelId(node, ref)));
+      const key = keyFor(idempotencyKey, ['rebalance', from, to], request.amountMsat, caller?.id);
+      const call = defined({ from: fromId, to: toId, key, ...withSteering(node, request) });
+      const payment = await payments.rebalance(call, caller?.id);
+      return begunView(node, payment);
     },
   };
 }

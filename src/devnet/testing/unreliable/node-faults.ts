@@ -187,6 +187,6 @@ function faultsOfCall(name: MethodName): Fault[] {
   const faults: Fault[] = ['lostRequest', 'lostAnswer'];
   const { http, waitsFor } = contract[name];
   if (http.method !== 'GET') faults.push('restart');
-  if (waitsFor === 'payment' || waitsFor === 'refund') faults.push('stuckPayment');
+  if (waitsFor !== undefined && waitsFor !== 'probe') faults.push('stuckPayment');
   return faults;
 }

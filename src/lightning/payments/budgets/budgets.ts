@@ -5,6 +5,7 @@ import { PaymentError } from '../errors.ts';
 import type { AllowanceRecord } from '../http-records/allowances.ts';
 import { placeOf } from '../http-records/place.ts';
 import type { Buyer, Purchases, PurchaseTerms } from '../http-records/purchases.ts';
+import { isRebalance } from '../sending/circles.ts';
 import type { LivePayment } from '../sending/live-payment.ts';
 import type { PaymentStore, StoredPayment } from '../storage/payment-store.ts';
 import { periodsMs, type Spenders, type Spender } from './budget.ts';
@@ -18,18 +19,20 @@ export const chargeOf = (payment: Pick<StoredPayment, 'state' | 'data' | 'search
 
 /**
  * Returns the cost of a payment: the maximum possible cost while in flight, the amount paid after success, and 0 after
- * failure. A circular rebalance costs only its fees.
+ * failure. A rebalance costs only its fees. Any other circular payment counts in full, because a node on its route
+ * could keep the amount if the caller told it the preimage.
  *
  * The cost is stored in the payment's row. It is therefore updated atomically with the payment, even if the payment
  * completes after a restart.
  */
 export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'data' | 'search'>): Msat {
-  const { circular = false, maxFeeMsat } = search.request;
   if (data.purpose === 'probe' || state === 'failed') return 0n;
-  if (state !== 'succeeded') return maxFeeMsat + (circular ? 0n : data.amountMsat);
+  const isFeeOnly = isRebalance(search);
+  if (state !== 'succeeded' && search.guided === undefined)
+    return search.request.maxFeeMsat + (isFeeOnly ? 0n : data.amountMsat);
   return data.parts
-    .filter(({ outcome }) => outcome?.kind === 'succeeded')
-    .reduce((sum, { route }) => sum + (circular ? route.totalFeeMsat : route.totalAmountMsat), 0n);
+    .filter(({ outcome }) => outcome?.kind === 'succeeded' || (outcome === undefined && state !== 'succeeded'))
+    .reduce((sum, { route }) => sum + (isFeeOnly ? route.totalFeeMsat : route.totalAmountMsat), 0n);
 }
 
 /** Daily spending limits that the paying client sets for itself. */
@@ -73,6 +76,11 @@ export class Budgets {
    */
   checkLock(tokenId: number, neededMsat: Msat): void {
     this.#require(tokenId, neededMsat, 'the stream channel');
+  }
+
+  /** Like `check`, for one part over a route that the caller gives. */
+  checkPart(tokenId: number | undefined, neededMsat: Msat): void {
+    if (tokenId !== undefined) this.#require(tokenId, neededMsat, 'the part');
   }
 
   /** Like `check`, for a payout (BOLT 12 refund). The budget is checked again when we start to send the payout. */

@@ -1,11 +1,10 @@
-import type { PaymentData } from '../../../../machines/payment/payment.ts';
+import type { PaymentData, PaymentPart } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { randomSecretKey } from '../../../../protocols/crypto/secret-key.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { encodePayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../../protocols/onion/sphinx.ts';
-import type { Msat } from '../../../../protocols/units.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import { blindedHopPayloads, pathKeyOfHtlc } from '../../routing/blinded/blinded-payloads.ts';
 import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
@@ -14,6 +13,8 @@ import type { PartSecrets, PaymentSearch } from '../storage/payment-store.ts';
 
 export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
   readonly packet: Uint8Array;
+  /** The hash of the part's HTLC. */
+  readonly paymentHash: Uint8Array;
   /** The `path_key` for `update_add_htlc`. Set if our peer is already inside the blinded path. */
   readonly pathKey: Uint8Array | undefined;
 }
@@ -24,13 +25,15 @@ export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
  * invalid.
  */
 export function makePartOnion(
-  route: Route,
+  part: PaymentPart,
   search: PaymentSearch,
-  { paymentHash, amountMsat: totalMsat }: PaymentData,
+  data: PaymentData,
   randomBytes: RandomBytes,
 ): PartOnion {
+  const { route } = part;
+  const { paymentHash } = search.amp?.children[part.number] ?? data;
   const tail = tailOf(route, search);
-  const hops = partPayloads(route, search, totalMsat).map(({ nodeId, payload }) => ({
+  const hops = partPayloads(part, search, data).map(({ nodeId, payload }) => ({
     nodeId: bytesOf(nodeId),
     payload: encodePayload(payload),
   }));
@@ -39,13 +42,20 @@ export function makePartOnion(
     hops,
     associatedData: paymentHash,
   });
-  return { packet, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
+  return { packet, paymentHash, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
 }
 
 /** Returns the onion payload for each hop of a part. */
-export function partPayloads(route: Route, search: PaymentSearch, totalMsat: Msat): HopPayload[] {
+export function partPayloads(
+  { route, number }: PaymentPart,
+  search: PaymentSearch,
+  { paymentHash, amountMsat: totalMsat }: PaymentData,
+): HopPayload[] {
   const tail = tailOf(route, search);
-  return tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...search.details });
+  if (tail !== undefined) return blindedHopPayloads(route, tail, totalMsat);
+  const child = search.amp?.children[number];
+  const amp = child && { amp: { rootShare: child.rootShare, setId: paymentHash, childIndex: number } };
+  return hopPayloads(route, { totalMsat, ...search.details, ...amp });
 }
 
 const tailOf = (route: Route, { request }: PaymentSearch): BlindedTail | undefined =>

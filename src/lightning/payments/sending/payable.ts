@@ -13,7 +13,7 @@ import {
 } from '../../../../protocols/offer/invoice.ts';
 import type { PayablePath } from '../../../../protocols/onion/blinded-path.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
-import { hasFeature } from '../../../../protocols/wire/features.ts';
+import { hasFeature, requiresFeature } from '../../../../protocols/wire/features.ts';
 import { localTime } from '../../../common/local-time.ts';
 import type { PayeeDetails } from '../../routing/hop-payloads.ts';
 import { DEFAULT_EXPIRY_MARGIN, type RouteHintHop } from '../../routing/route-request.ts';
@@ -34,6 +34,7 @@ export interface Payable {
   readonly description: string | undefined;
   readonly expiresAtMs: number;
   readonly parts: 'required' | 'allowed' | 'forbidden';
+  readonly amp: 'required' | 'allowed' | 'forbidden';
   readonly way: NamedPayee | HiddenPayee;
 }
 
@@ -83,11 +84,17 @@ function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Paya
     expiresAtMs,
     // BOLT 9, `basic_mpp`: a payee without this feature accepts only a single part.
     parts: hasFeature(invoice.features, 'basic_mpp') ? 'allowed' : 'forbidden',
+    amp: ampOf(invoice.features),
     // Blinded paths in a BOLT 11 invoice are an lnd feature, and lnd already includes an expiry margin in each path's
     // CLTV delta. We add no margin of our own, because it could push the HTLC's expiry past the maximum that a
     // short-lived path allows.
     way: blindedPaths === undefined ? namedPayee(invoice) : { paths: blindedPaths, expiryMargin: 0 },
   };
+}
+
+function ampOf(features: Uint8Array): Payable['amp'] {
+  if (!hasFeature(features, 'amp')) return 'forbidden';
+  return requiresFeature(features, 'amp') ? 'required' : 'allowed';
 }
 
 const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, routeHints }: Invoice): NamedPayee => ({
@@ -118,6 +125,7 @@ function ofBolt12(text: string, { chainHash }: PayerNetwork, nowMs: number): Pay
     description: invoice.offerDescription,
     expiresAtMs: invoiceExpiresAtMs(invoice),
     parts: multiPart(invoice),
+    amp: 'forbidden',
     way: { paths, expiryMargin: DEFAULT_EXPIRY_MARGIN },
   };
 }

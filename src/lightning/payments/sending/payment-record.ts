@@ -1,14 +1,15 @@
 import type { PaymentPart } from '../../../../machines/payment/payment.ts';
+import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import type { Finding } from '../../routing/liquidity/findings.ts';
 import type { AttemptRecord, PaymentRecord, PaymentsNotice, ProbeAttemptRecord, ProbeRecord } from '../records.ts';
-import type { StoredPayment } from '../storage/payment-store.ts';
+import type { PaymentSearch, StoredPayment } from '../storage/payment-store.ts';
 
 type Stored = Omit<StoredPayment, 'partSecrets'>;
 
 /** Converts a stored payment to the format used in API responses and events. */
 export function paymentRecord(payment: Stored): PaymentRecord {
   const { state, data, isKeysend, refundOf, learnt, search } = payment;
-  const attempts = data.parts.map((part) => attemptOf(part, learnt.get(part.number)));
+  const attempts = data.parts.map((part) => attemptOf(part, search, learnt.get(part.number)));
   return {
     status: state === 'succeeded' || state === 'failed' ? state : 'inFlight',
     feeMsat: attempts.reduce((sum, { status, route }) => (status === 'failed' ? sum : sum + route.totalFeeMsat), 0n),
@@ -18,6 +19,8 @@ export function paymentRecord(payment: Stored): PaymentRecord {
     preimage: data.paymentPreimage,
     attempts,
     ...common(payment),
+    ...(search.amp && { isAmp: true }),
+    ...((search.guided || (search.amp && state === 'succeeded')) && { amountMsat: deliveredMsat(attempts) }),
   };
 }
 
@@ -42,12 +45,26 @@ function common({ data, payee, tokenId, invoice, description, createdAtMs, finis
   return { paymentHash, payee, tokenId, amountMsat, invoice, description, createdAtMs, finishedAtMs, failure };
 }
 
-function attemptOf({ route, outcome }: PaymentPart, learnt: readonly Finding[] = []): AttemptRecord {
+/**
+ * Returns what the payee gets from this node, or would have got from the last attempt. The caller's parts need not add
+ * up to the total, since other payers may send the rest. The payee of an AMP payment may settle only some of the parts.
+ */
+function deliveredMsat(attempts: readonly AttemptRecord[]): Msat {
+  const standing = attempts.filter(({ status }) => status !== 'failed');
+  return sumOf((standing.length > 0 ? standing : attempts.slice(-1)).map(({ route }) => route.amountMsat));
+}
+
+function attemptOf(
+  { number, route, outcome }: PaymentPart,
+  { amp }: PaymentSearch,
+  learnt: readonly Finding[] = [],
+): AttemptRecord {
   return {
     status: outcome === undefined ? 'inFlight' : outcome.kind === 'succeeded' ? 'succeeded' : 'failed',
     route,
     failure: outcome?.kind === 'failed' ? outcome.failure : undefined,
     learnt,
+    ...(amp && { paymentHash: amp.children[number]?.paymentHash }),
   };
 }
 

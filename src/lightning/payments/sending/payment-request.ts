@@ -10,7 +10,7 @@ import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
 import { RoutingError } from '../../routing/errors.ts';
 import { checkNodeId } from '../../routing/graph/channel.ts';
 import { finalPayloadExtraBytes, type PayeeDetails } from '../../routing/hop-payloads.ts';
-import { MAX_HTLC_CLTV, MAX_PARTS, type RouteRequest } from '../../routing/route-request.ts';
+import { MAX_HTLC_CLTV, MAX_PARTS, type RouteRequest, type Steering } from '../../routing/route-request.ts';
 import type { Weights } from '../../routing/weights.ts';
 import { blindedTails, ownInvoice, type PathReader } from '../blinding/blinded-tails.ts';
 import { PaymentError } from '../errors.ts';
@@ -33,12 +33,17 @@ export interface PaymentLimits {
   readonly maxAttempts?: number;
   /** The maximum number of HTLCs in flight at once. The default is 16, or 1 if the payee does not support MPP. */
   readonly maxParts?: number;
+  readonly steering?: Steering | undefined;
 }
 
 export interface PayRequest extends PaymentLimits {
   readonly invoice: string;
   /** The amount to pay. Required if the invoice has no amount. */
   readonly amountMsat?: Msat;
+  /** Allows paying our own invoice. */
+  readonly circular?: boolean;
+  /** Pays by AMP. An AMP payment has no proof of payment, so the payer must ask for it. */
+  readonly amp?: boolean;
 }
 
 export interface KeysendRequest extends PaymentLimits {
@@ -48,12 +53,22 @@ export interface KeysendRequest extends PaymentLimits {
   readonly customRecords?: readonly RawRecord[];
   /** The preimage in hex, if the caller chooses it. */
   readonly preimage?: string;
+  /** Pays by AMP instead of keysend, which allows several parts. */
+  readonly amp?: boolean;
+}
+
+/** A request to pay a hash without an invoice. */
+export interface HashRequest extends Omit<KeysendRequest, 'preimage' | 'amp'>, Pick<PayRequest, 'circular'> {
+  readonly paymentHash: Uint8Array;
+  readonly paymentSecret?: Uint8Array | undefined;
+  readonly finalCltvDelta?: number;
 }
 
 /** A request to find a route without paying. */
-export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta'> {
+export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta' | 'steering'> {
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
+  readonly finalCltvDelta?: number;
   /** The pathfinding weights. An omitted weight defaults to the node's setting. */
   readonly weights?: Weights;
 }
@@ -80,6 +95,7 @@ export interface PaymentPlan {
 
 /** The information about our own node that is needed to plan a payment. */
 export interface Payer extends PayerNetwork, PathReader {
+  readonly randomBytes: RandomBytes;
   /** Returns whether this node issued the invoice with the given payment hash and invoice string. */
   readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
 }
@@ -98,7 +114,11 @@ const DEFAULT_MAX_ATTEMPTS = 100;
  */
 const KEYSEND_FINAL_CLTV_DELTA = 42;
 
-const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV }: PaymentLimits) => ({
+/** The invoices of lnd ask for 80 blocks, which is more than those of Core Lightning, eclair and Runnel do. */
+const HASH_FINAL_CLTV_DELTA = 80;
+
+const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV, steering }: PaymentLimits) => ({
+  ...(steering && { steering }),
   maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
   // BOLT 4, "`max_htlc_cltv` Selection": nodes reject HTLCs that expire more than `MAX_HTLC_CLTV` blocks from now.
   maxTotalCltvDelta: Math.min(maxCltvExpiryDelta, MAX_HTLC_CLTV),
@@ -118,6 +138,8 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   // signing key or by the invoice string.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
     throw ownInvoice();
+  checkAmp(invoice, request.amp === true);
+  checkSteering(request.steering, payee, 'paths' in way);
   const { details, ...end } =
     'paths' in way
       ? {
@@ -127,7 +149,7 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
           blindedPaths: inPartsIfRequired(invoice, amountMsat, maxParts, blindedTails(way.paths, amountMsat, payer)),
         }
       : { finalPayloadExtraBytes: finalPayloadExtraBytes(way.details, amountMsat), ...way };
-  return {
+  const plan: PaymentPlan = {
     purpose: 'payment',
     paymentHash,
     amountMsat,
@@ -143,6 +165,33 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
       request: { payee, amountMsat, blockHeight, invoiced: true, ...limitsOf(amountMsat, request), ...end },
     },
   };
+  return request.amp === true ? asAmp(plan, request, payer.randomBytes) : plan;
+}
+
+function checkAmp({ amp, way }: Payable, isWanted: boolean): void {
+  if (amp === 'required' && !isWanted)
+    throw new PaymentError('invoice_needs_amp', 'this is an AMP invoice, whose payment yields no proof of payment');
+  if (isWanted && (amp === 'forbidden' || 'paths' in way))
+    throw new PaymentError('amp_unsupported', 'this is not an AMP invoice: pay it without --amp');
+}
+
+function checkSteering({ lastHop, avoidNodes }: Steering = {}, payee: NodeId, isBlinded = false): void {
+  const refusal = (message: string): PaymentError => new PaymentError('route_invalid', message);
+  if (lastHop !== undefined && isBlinded) throw refusal('the last hop cannot be chosen, since blinded paths hide it');
+  if (lastHop === payee) throw refusal('expected the node before the payee as the last hop, got the payee');
+  if (avoidNodes?.includes(payee) === true) throw refusal('the payee is among the nodes to avoid');
+  if (lastHop !== undefined && avoidNodes?.includes(lastHop) === true)
+    throw refusal('the last hop is among the nodes to avoid');
+}
+
+/** Turns a plan into one for AMP. The payment is known by its random set id, as in lnd. */
+function asAmp(plan: PaymentPlan, { maxParts = MAX_PARTS }: PaymentLimits, randomBytes: RandomBytes): PaymentPlan {
+  const { request, details } = plan.search;
+  const [setId, root] = [randomBytes(32), randomBytes(32)];
+  const longest = { rootShare: root, setId, childIndex: plan.maxAttempts + MAX_PARTS };
+  const extraBytes = finalPayloadExtraBytes({ amp: longest, ...details }, plan.amountMsat);
+  const search = { details, maxParts, request: { ...request, finalPayloadExtraBytes: extraBytes } };
+  return { ...plan, paymentHash: setId, search: { amp: { root, children: {} }, ...search } };
 }
 
 /**
@@ -170,10 +219,32 @@ export function planKeysend(
 ): PaymentPlan {
   const { customRecords = [] } = request;
   checkCustomRecords(customRecords);
+  if (request.amp === true) {
+    const hash = { paymentHash: new Uint8Array(), paymentSecret: randomBytes(32) };
+    return {
+      ...asAmp(planHash({ ...request, ...hash }, { nowMs, blockHeight }), request, randomBytes),
+      isKeysend: true,
+    };
+  }
   const keysendPreimage = request.preimage === undefined ? randomBytes(32) : bytesOf(request.preimage);
   const details: PayeeDetails = { keysendPreimage, ...(customRecords.length > 0 && { customRecords }) };
   const unasked = planWithoutInvoice(request, sha256(keysendPreimage), details, { nowMs, blockHeight });
   return { ...unasked, purpose: 'payment', isKeysend: true };
+}
+
+/** Plans the payment of a hash. MPP needs the payment secret. Throws `PaymentError` or `RoutingError`. */
+export function planHash(request: HashRequest, moment: Moment): PaymentPlan {
+  const { paymentHash, paymentSecret, customRecords = [], finalCltvDelta = HASH_FINAL_CLTV_DELTA } = request;
+  checkCustomRecords(customRecords);
+  const details = { ...(paymentSecret && { paymentSecret }), ...(customRecords.length > 0 && { customRecords }) };
+  const { search, ...plan } = planWithoutInvoice(request, paymentHash, details, moment);
+  const maxParts = paymentSecret === undefined ? 1 : (request.maxParts ?? MAX_PARTS);
+  return {
+    ...plan,
+    purpose: 'payment',
+    isKeysend: false,
+    search: { details, maxParts, request: { ...search.request, finalCltvDelta } },
+  };
 }
 
 /** Plans a single-part payment without an invoice. Throws `PaymentError` or `RoutingError`. */
@@ -209,6 +280,7 @@ export function routeRequestFor(request: FindRouteRequest, blockHeight: number):
   const { nodeId, amountMsat } = request;
   checkAmount(amountMsat);
   checkNodeId(nodeId);
+  checkSteering(request.steering, nodeId);
   if (!secp256k1.isPublicKey(bytesOf(nodeId))) {
     throw new RoutingError('invalid_node_id', `expected a node id that is a public key, got ${nodeId}`);
   }
@@ -217,7 +289,7 @@ export function routeRequestFor(request: FindRouteRequest, blockHeight: number):
     amountMsat,
     blockHeight,
     ...limitsOf(amountMsat, request),
-    finalCltvDelta: KEYSEND_FINAL_CLTV_DELTA,
+    finalCltvDelta: request.finalCltvDelta ?? KEYSEND_FINAL_CLTV_DELTA,
     ...('weights' in request && request.weights !== undefined && { weights: request.weights }),
   };
 }

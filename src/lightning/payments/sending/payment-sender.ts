@@ -4,6 +4,7 @@ import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import { outstanding } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentEffect, PaymentEvent, PaymentFailure, PaymentPart } from '../../../../machines/payment/payment.ts';
+import type { Route } from '../../../../machines/payment/route.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
@@ -16,7 +17,17 @@ import { paymentArchived } from '../storage/archived.ts';
 import { hashKey } from '../storage/invoice-store.ts';
 import type { PartSecrets, StoredPayment } from '../storage/payment-store.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
+import { withShare } from './amp-shares.ts';
 import { BusyHops } from './busy-hops.ts';
+import {
+  exclusionsAfterWrongReturn,
+  isRebalance,
+  isWrongReturn,
+  mayReturnOver,
+  wrongReturnFailure,
+} from './circles.ts';
+import { checkFurtherPart } from './given-routes.ts';
+import type { IdempotencyKey } from './idempotency-keys.ts';
 import {
   livePayment,
   newPayment,
@@ -101,20 +112,61 @@ export class PaymentSender {
    * `budget_exceeded`.
    */
   pay(plan: PaymentPlan): void {
-    const { paymentHash, purchase } = plan;
-    const key = hashKey(paymentHash);
-    if (this.#live.has(key)) throw stillInFlight(key);
-    const earlier = this.#options.store.get(paymentHash);
-    if (earlier?.state === 'succeeded') return;
-    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(key);
-    const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);
+    const { purchase } = plan;
+    const payment = this.#create(plan);
+    if (payment === undefined) return;
     this.budgets.check(payment);
     if (purchase !== undefined) {
       this.budgets.checkPurchase(payment, purchase);
       this.#options.purchases.begin(payment, purchase);
-    } else if (earlier !== undefined) this.#options.purchases.resume(payment);
+    } else if (payment.replacesFailed) this.#options.purchases.resume(payment);
     this.#live.add(payment);
     this.#send(payment, { type: 'search' });
+  }
+
+  /** Returns the part that makes a new one unnecessary: one that has paid the hash, or that the same key has sent. */
+  earlierPart(paymentHash: Uint8Array, key: IdempotencyKey | undefined): number | undefined {
+    const live = this.#live.get(hashKey(paymentHash));
+    const { parts = [] } = live?.actor.data ?? this.#options.store.get(paymentHash)?.data ?? {};
+    const keys = key !== undefined && live?.tokenId === key.tokenId ? live?.search.guided?.keys : undefined;
+    const isSame = ({ number, outcome }: PaymentPart): boolean =>
+      keys !== undefined && keys[number] === key?.key && outcome?.kind !== 'failed';
+    return (parts.find(isSame) ?? parts.find(({ outcome }) => outcome?.kind === 'succeeded'))?.number;
+  }
+
+  /** Sends one part of an unpaid hash over the caller's route, and returns its number. Throws as `pay` does. */
+  sendOver(plan: PaymentPlan, route: Route, key: string | undefined): number {
+    const live = this.#live.get(hashKey(plan.paymentHash));
+    if (live !== undefined) checkFurtherPart(live, plan, route);
+    const payment = live ?? (this.#create(plan) as LivePayment);
+    this.budgets.checkPart(plan.tokenId, route.totalAmountMsat);
+    if (live === undefined && payment.replacesFailed) this.#options.purchases.resume(payment);
+    const keys = [...(payment.search.guided?.keys ?? []), key ?? null];
+    payment.search = { ...payment.search, details: plan.search.details, guided: { keys } };
+    this.#live.add(payment);
+    this.#send(payment, { type: 'routeGiven', route });
+    return keys.length - 1;
+  }
+
+  /**
+   * Called for each HTLC whose onion ends at this node. If it is a part of our own circular payment, records the channel
+   * that it came over. Returns false if the payment does not allow that channel.
+   */
+  admitsReturn(channelIndex: number, paymentHash: Uint8Array, sharedSecret: Uint8Array): boolean {
+    const payment = this.#live.size === 0 ? undefined : this.#live.get(hashKey(paymentHash));
+    if (payment?.search.request.circular !== true) return true;
+    const isThis = (part: PaymentPart): boolean =>
+      sharedSecretsOf({ payment, part })
+        .slice(-1)
+        .some((secret) => equals(secret, sharedSecret));
+    const part = outstanding(payment.actor.data).find(isThis);
+    if (part === undefined) return true;
+    const { directory } = this.#options;
+    const isAllowed = mayReturnOver({ payment, part }, channelIndex, directory);
+    const shortChannelId = directory.byIndex(channelIndex)?.shortChannelId;
+    if (shortChannelId !== undefined && shortChannelId !== part.route.hops.at(-1)?.shortChannelId)
+      this.#send(payment, { type: 'partReturned', part: part.number, shortChannelId });
+    return isAllowed;
   }
 
   /**
@@ -149,10 +201,14 @@ export class PaymentSender {
     const found = this.#live.byHtlc(htlc);
     if (found === undefined) return false;
     const { payment, part } = found;
-    this.#failed(
-      found,
-      readPartFailure(part.route, sharedSecretsOf(found), removal, payment.search.request.policyOverrides ?? []),
-    );
+    const { search } = payment;
+    const report = readPartFailure(part.route, sharedSecretsOf(found), removal, search.request.policyOverrides ?? []);
+    if (!isWrongReturn(search, report.outcome)) this.#failed(found, report);
+    else {
+      const exclude = exclusionsAfterWrongReturn(found, this.#options.directory);
+      payment.search = { ...search, request: withAdvice(search.request, { retry: true, exclude }) };
+      this.#partFailed(found, { failure: wrongReturnFailure(part), mayRetry: true, isUnknownToPayee: false });
+    }
     return true;
   }
 
@@ -254,6 +310,17 @@ export class PaymentSender {
     }
   }
 
+  /** Returns undefined if the hash is already paid. */
+  #create(plan: PaymentPlan): LivePayment | undefined {
+    const { store, clock } = this.#options;
+    const key = hashKey(plan.paymentHash);
+    if (this.#live.has(key)) throw stillInFlight(key);
+    const earlier = store.get(plan.paymentHash);
+    if (earlier?.state === 'succeeded') return undefined;
+    if (store.archived.hasPayment(plan.paymentHash)) throw paymentArchived(key);
+    return newPayment(plan, clock.now(), earlier !== undefined);
+  }
+
   /** Finds the part for an HTLC that was fulfilled after we had already marked its payment as failed. */
   #failedBefore(htlc: HtlcLocation, paymentHash: Uint8Array): LivePart | undefined {
     const row = this.#options.store.getIfReadable(paymentHash);
@@ -274,8 +341,7 @@ export class PaymentSender {
     for (const effect of effects) this.#perform(payment, effect);
     this.#live.index(payment);
     const { state, data } = payment.actor;
-    if (state === 'failed' && payment.search.request.circular === true)
-      this.#options.onRebalancingFailed(data.paymentHash);
+    if (state === 'failed' && isRebalance(payment.search)) this.#options.onRebalancingFailed(data.paymentHash);
   }
 
   #notifyCompleted({ actor: { state, data }, invoice }: LivePayment): void {
@@ -332,12 +398,12 @@ export class PaymentSender {
   }
 
   #sendPart(payment: LivePayment, part: PaymentPart): void {
-    if (payment.actor.state !== 'sending') {
+    if (payment.actor.state !== 'sending' && payment.actor.state !== 'guided') {
       this.#notSent({ payment, part }, { code: 'not_sent', message: 'another part of the payment failed permanently' });
       return;
     }
     const { currentTurn, directory, randomBytes } = this.#options;
-    const { paymentHash } = payment.actor.data;
+    const { data } = payment.actor;
     const { hops, totalAmountMsat: amountMsat, cltvExpiry } = part.route;
     const channel = directory.byShortChannelId(hops[0]?.shortChannelId ?? 0n);
     if (channel === undefined) {
@@ -349,12 +415,9 @@ export class PaymentSender {
     }
     try {
       const { channelIndex } = channel;
-      const { packet, pathKey, ...secrets } = makePartOnion(
-        part.route,
-        payment.search,
-        payment.actor.data,
-        randomBytes,
-      );
+      const { amp } = payment.search;
+      if (amp !== undefined) payment.search = { ...payment.search, amp: withShare(amp, data, part, randomBytes) };
+      const { packet, pathKey, paymentHash, ...secrets } = makePartOnion(part, payment.search, data, randomBytes);
       payment.partSecrets.set(part.number, { channelIndex, ...secrets });
       this.#busy.sent(payment, part);
       const reference = referenceOf(payment, part);

@@ -1,5 +1,5 @@
 import { outstanding } from '../../../../machines/payment/payment.machine.ts';
-import type { PaymentData, PaymentEvent } from '../../../../machines/payment/payment.ts';
+import type { PaymentData, PaymentEvent, PaymentFailure } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { sumOf, type Msat } from '../../../../protocols/units.ts';
@@ -71,17 +71,13 @@ export function searchRoutes(
       const isEarly =
         plain.ruledOut.local_offline > 0 &&
         [...directory.channels()].some(({ channelIndex }) => awaitsPeer?.(channelIndex));
-      const failure = {
-        code: 'no_route',
-        message: isLoading ? `${plain.message} Note that ${STILL_LOADING}.` : plain.message,
-      };
+      const message = isLoading ? `${plain.message} Note that ${STILL_LOADING}.` : plain.message;
       if ((isLoading || isEarly) && outstanding(data).length === 0 && clock.now() < data.deadlineMs)
-        return { type: 'noRoute', failure, mayWait: true };
-      const { cause, advice } = router.diagnose(request, maxParts, plain, retryOf(data));
+        return { type: 'noRoute', failure: { code: 'no_route', message }, mayWait: true };
+      const failure = noRouteFailure(router, request, maxParts, plain, retryOf(data));
       // A channel is the wrong remedy for a graph that is still incomplete.
-      if (isLoading)
-        return { type: 'noRoute', failure: { cause: `${cause}, and ${STILL_LOADING}`, advice: TRY_LATER, ...failure } };
-      return { type: 'noRoute', failure: { cause, ...(advice !== undefined && { advice }), ...failure } };
+      const loading = isLoading && { message, cause: `${failure.cause}, and ${STILL_LOADING}`, advice: TRY_LATER };
+      return { type: 'noRoute', failure: { ...failure, ...loading } };
     }
     const detours = busyHops.exclusionsOf(payment);
     const findWithout = (exclusions: readonly Exclusions[]): FoundParts | undefined => {
@@ -113,6 +109,19 @@ export function searchRoutes(
     if (!(error instanceof RunnelError)) throw error;
     return { type: 'noRoute', failure: { code: error.code, message: error.message } };
   }
+}
+
+/** Diagnoses a failed search. */
+export function noRouteFailure(
+  router: PaymentRouter,
+  request: RouteRequest,
+  maxParts: number,
+  result: NoRoute,
+  retry?: Retry,
+): PaymentFailure & { readonly code: 'no_route' | 'insufficient_balance' } {
+  const { cause, advice, lacksBalance } = router.diagnose(request, maxParts, result, retry);
+  const code = lacksBalance === true ? 'insufficient_balance' : 'no_route';
+  return { code, message: result.message, cause, ...(advice !== undefined && { advice }) };
 }
 
 /**

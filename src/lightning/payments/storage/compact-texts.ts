@@ -98,17 +98,30 @@ interface EndedSearch {
   readonly preimage?: number | undefined;
   readonly records?: readonly (readonly [type: bigint, size: number])[] | undefined;
   readonly circular?: boolean | undefined;
+  readonly paysCallersInvoice?: boolean | undefined;
+  readonly guided?: boolean | undefined;
+  /** The hash of each part of an AMP payment, by part number. */
+  readonly amp?: Readonly<Record<number, Uint8Array>> | undefined;
   /** Only the blinded paths that were tried are kept. */
   readonly paths?: readonly BlindedTail[] | undefined;
 }
 
-export function endedSearchText({ details, request }: PaymentSearch, routes: readonly Route[]): string {
+const mapValues = <From, To>(items: Readonly<Record<number, From>>, map: (item: From) => To): Record<number, To> =>
+  Object.fromEntries(Object.entries(items).map(([number, item]) => [number, map(item)]));
+
+export function endedSearchText(
+  { details, request, paysCallersInvoice, guided, amp }: PaymentSearch,
+  routes: readonly Route[],
+): string {
   return encodeJson({
     secret: details.paymentSecret?.length,
     metadata: details.paymentMetadata?.length,
     preimage: details.keysendPreimage?.length,
     records: details.customRecords?.map(({ type, value }) => [type, value.length] as const),
     circular: request.circular,
+    paysCallersInvoice,
+    guided: guided && true,
+    amp: amp && mapValues(amp.children, ({ paymentHash }) => paymentHash),
     paths: request.blindedPaths?.filter(({ index }) => routes.some(({ blindedPath }) => blindedPath?.index === index)),
   } satisfies EndedSearch);
 }
@@ -121,10 +134,16 @@ export function readSearch(text: string, payee: NodeId, amountMsat: Msat): Payme
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;
   // Earlier versions stored no `maxParts`, since they sent one part at a time.
   if ('request' in kept) return { maxParts: 1, ...kept };
-  const { secret, metadata, preimage, records, circular, paths } = kept;
+  const { secret, metadata, preimage, records, circular, paths, paysCallersInvoice, guided, amp } = kept;
+  const erased = new Uint8Array(32);
   const limits = { blockHeight: 0, finalCltvDelta: 0, maxFeeMsat: 0n, maxTotalCltvDelta: 0 };
   return {
     maxParts: 1,
+    ...(paysCallersInvoice && { paysCallersInvoice }),
+    ...(guided && { guided: { keys: [] } }),
+    ...(amp && {
+      amp: { root: erased, children: mapValues(amp, (paymentHash) => ({ paymentHash, rootShare: erased })) },
+    }),
     details: {
       ...(secret !== undefined && { paymentSecret: new Uint8Array(secret) }),
       ...(metadata !== undefined && { paymentMetadata: new Uint8Array(metadata) }),

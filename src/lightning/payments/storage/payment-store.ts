@@ -11,13 +11,14 @@ import type { RouteRequest } from '../../routing/route-request.ts';
 import { chargeOf, costOf } from '../budgets/budgets.ts';
 import { TokenCharges } from '../budgets/token-charges.ts';
 import type { Page, PaymentRecord, PaymentStatus, ProbeRecord, ProbeStatus } from '../records.ts';
+import type { AmpShares } from '../sending/amp-shares.ts';
 import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
 import { Archived } from './archived.ts';
 import { endedSearchText, findingsText, invoiceText, PAID_PART, routeText } from './compact-texts.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { costOfPayments } from './payment-costs.ts';
 import { IS_PAYMENT, paymentRows, type PaymentRow } from './payment-rows.ts';
-import { storedText } from './schema.ts';
+import { PAYMENT_OF_HTLC, storedText } from './schema.ts';
 
 /** The onion secrets of a payment part. We store them until the part's HTLC is resolved. */
 export interface PartSecrets {
@@ -37,6 +38,11 @@ export interface PaymentSearch {
   readonly details: PayeeDetails;
   /** The maximum number of parts in flight at once. */
   readonly maxParts: number;
+  /** Set for a circular payment that is no rebalance: the caller chose the invoice, and may know its preimage. */
+  readonly paysCallersInvoice?: boolean;
+  /** Set if the caller gives the routes. `keys` has the idempotency key of each part, or null. */
+  readonly guided?: { readonly keys: readonly (string | null)[] };
+  readonly amp?: AmpShares;
 }
 
 /**
@@ -141,9 +147,14 @@ export class PaymentStore {
     return row && paymentRows.one(this.#database, row);
   }
 
-  /** Like `get`, but returns undefined for a corrupt row. */
-  getIfReadable(paymentHash: Uint8Array): StoredPayment | undefined {
-    return paymentRows.ifSound(this.#database, this.#rowOf(paymentHash));
+  /** Returns the payment of an HTLC with this hash, which for AMP is not the payment's own. Skips a corrupt row. */
+  getIfReadable(htlcHash: Uint8Array): StoredPayment | undefined {
+    const row = this.#database.get<PaymentRow>(
+      `SELECT * FROM payments WHERE payment_hash = ${PAYMENT_OF_HTLC}`,
+      htlcHash,
+      htlcHash,
+    );
+    return paymentRows.ifSound(this.#database, row);
   }
 
   /**
@@ -170,6 +181,7 @@ export class PaymentStore {
          WHERE (created_ms, payment_hash) = (SELECT created_ms, payment_hash FROM payments WHERE payment_hash = ?)`,
       paymentHash,
     );
+    this.#database.run('DELETE FROM payment_part_hashes WHERE payment_hash = ?', paymentHash);
     this.#database.run('DELETE FROM payments WHERE payment_hash = ?', paymentHash);
   }
 
@@ -182,7 +194,7 @@ export class PaymentStore {
     for (const part of data.parts) {
       const saved = before?.parts[part.number];
       if (saved === undefined) this.#insertPart(payment, part);
-      else if (saved !== part) this.#updatePart(payment, part);
+      else if (saved !== part) this.#updatePart(payment, part, saved.route !== part.route);
     }
     if (finishedAtMs === undefined) return;
     if (tokenId !== undefined) this.charges.add(tokenId, finishedAtMs, chargeOf(payment));
@@ -320,6 +332,9 @@ export class PaymentStore {
   }
 
   #insertPart(payment: StoredPayment, part: PaymentPart): void {
+    const child = payment.search.amp?.children[part.number];
+    if (child !== undefined)
+      this.#database.run('INSERT INTO payment_part_hashes VALUES (?, ?)', child.paymentHash, payment.data.paymentHash);
     this.#database.run(
       `INSERT INTO payment_parts (route, channel_index, htlc_u64, outcome, learnt, shared_secrets, onion_hash, created_ms,
          payment_hash, number)
@@ -329,8 +344,10 @@ export class PaymentStore {
     );
   }
 
-  #updatePart(payment: StoredPayment, part: PaymentPart): void {
-    this.#database.run(`UPDATE payment_parts SET ${PART_PROGRESS}`, ...progressAndKeyOf(payment, part));
+  #updatePart(payment: StoredPayment, part: PaymentPart, hasNewRoute: boolean): void {
+    const route = hasNewRoute ? routeText(part.route, payment.payee) : undefined;
+    const sql = `UPDATE payment_parts SET route = COALESCE(?, route), ${PART_PROGRESS}`;
+    this.#database.run(sql, route, ...progressAndKeyOf(payment, part));
   }
 
   #rowOf(paymentHash: Uint8Array): PaymentRow | undefined {

@@ -76,9 +76,7 @@ export class PaymentsReader {
   onionPayloads(paymentHash: Uint8Array, number: number): HopPayload[] {
     const payment = this.findPayment(paymentHash);
     const part = payment?.data.parts[number];
-    return part && payment.partSecrets.has(number)
-      ? partPayloads(part.route, payment.search, payment.data.amountMsat)
-      : [];
+    return part && payment.partSecrets.has(number) ? partPayloads(part, payment.search, payment.data) : [];
   }
 
   /** Sums the amounts of open invoices (see `InvoiceStore.openMsat`). */

@@ -5,6 +5,9 @@ import { totalsMigration } from './totals-schema.ts';
 /** Replaces NUL characters in an untrusted invoice description. SQLite would truncate the text at the first NUL. */
 export const storedText = (text: string | undefined): string | undefined => text?.replaceAll('\0', '\ufffd');
 
+/** An SQL expression for the hash of the payment that an HTLC belongs to. Both parameters are the HTLC's hash. */
+export const PAYMENT_OF_HTLC = 'COALESCE((SELECT payment_hash FROM payment_part_hashes WHERE htlc_hash = ?), ?)';
+
 /**
  * The tables of payments, invoices and forwarding circuits. Finished rows stay until they are archived.
  *
@@ -300,4 +303,11 @@ export const paymentsMigrations: readonly Migration[] = [
   },
   { name: 'checksums of searches', sql: 'ALTER TABLE payment_searches ADD COLUMN checksum INTEGER;' },
   archivedSalesMigration,
+  {
+    name: 'hashes of the parts of AMP payments',
+    sql: `
+      CREATE TABLE payment_part_hashes (htlc_hash BLOB PRIMARY KEY, payment_hash BLOB NOT NULL) STRICT, WITHOUT ROWID;
+      CREATE INDEX payment_part_hashes_of ON payment_part_hashes (payment_hash);
+    `,
+  },
 ];

@@ -68,6 +68,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     return [
       {
         channelIndex: channel.index,
+        shortChannelId: ownIdOf(data) ?? 0n,
         peer,
         policy: {
           feeBaseMsat: chosen.feeBaseMsat,

@@ -10,6 +10,8 @@ import type { Msat, NodeId } from '../../../../protocols/units.ts';
 /** The present state of one of our channels. */
 export interface OwnChannel {
   readonly channelIndex: number;
+  /** The id by which our router knows the channel: the real short channel id, or our alias. */
+  readonly shortChannelId: bigint;
   readonly peer: NodeId;
   /** Our fees and limits for forwarding over this channel. */
   readonly policy: ForwardingPolicy;

@@ -117,6 +117,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       replayLog: this.#replayLog,
       circuits: this.#circuits,
       invoices: this.invoices,
+      payments: this.payments,
       currentTurn: this.#currentTurn,
       upstream: this.#upstream,
       maskedFailures: this.#maskedFailures,

@@ -14,6 +14,7 @@ import type { ForwardRequest } from '../forwarding/live-circuit.ts';
 import { outgoingChannel } from '../forwarding/outgoing-channel.ts';
 import type { InvoiceRegistry } from '../receiving/invoice-registry.ts';
 import type { JitGate } from '../receiving/jit-gate.ts';
+import type { PaymentSender } from '../sending/payment-sender.ts';
 import type { CurrentTurn } from './current-turn.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { HtlcInterceptor } from './htlc-interceptor.ts';
@@ -29,6 +30,7 @@ export interface IncomingHtlcsOptions {
   readonly replayLog: OnionReplayLog;
   readonly circuits: Circuits;
   readonly invoices: InvoiceRegistry;
+  readonly payments: Pick<PaymentSender, 'admitsReturn'>;
   readonly interceptor: HtlcInterceptor;
   readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
@@ -193,6 +195,11 @@ export class IncomingHtlcs {
     // reached us.
     if (this.#options.jit?.().isPayable(channelIndex, htlc.paymentHash) === false)
       return unknownDetails(htlc, directory.blockHeight());
+    if (
+      instruction.type === 'receive' &&
+      !this.#options.payments.admitsReturn(channelIndex, htlc.paymentHash, sharedSecret)
+    )
+      return channelFailure(new Uint8Array());
     if (interceptor.wants(htlc))
       interceptor.keep(channelIndex, htlc, () => this.#failIntercepted(channelIndex, htlc, onion));
     else if (instruction.type === 'receive')

@@ -18,6 +18,8 @@ export interface Diagnosis {
   readonly cause: string;
   /** One or more sentences, without the last full stop. */
   readonly advice?: string | undefined;
+  /** True if our own channels have too little balance, whatever else is wrong. */
+  readonly lacksBalance?: boolean;
 }
 
 /** What a payment has done before the search that failed. */
@@ -34,7 +36,7 @@ export interface Retry {
 const OF_REQUEST: Readonly<Partial<Record<NoRouteReason, Diagnosis>>> = {
   payee_is_self: {
     cause: 'the payee is this node itself',
-    advice: 'Move funds between channels with `runnel rebalance`',
+    advice: 'Move funds between channels with `runnel rebalance`, or pay your own invoice with --circular',
   },
   payee_features: { cause: 'the payee demands a feature that this node does not know' },
   onion_size: { cause: 'the data for the payee does not fit into the payment', advice: 'Send less data' },
@@ -60,6 +62,7 @@ export function diagnose(trials: Trials, { reason }: NoRoute, retry?: Retry): Di
   return {
     cause: findings.map(({ cause }) => cause).join('; and '),
     advice: findings.map(({ advice }) => advice).join('. '),
+    ...(findings.some(({ lacksBalance }) => lacksBalance) && { lacksBalance: true }),
   };
 }
 
@@ -92,6 +95,11 @@ function ofObstacle(obstacle: Obstacle, evidence: Evidence): Diagnosis {
   const channel = `this node's channel ${affected.map(({ shortChannelId }) => formatScid(shortChannelId)).join(' and ')}`;
   const otherFeesMsat = retry?.feeMsat ?? 0n;
   switch (obstacle) {
+    case 'steering':
+      return {
+        cause: 'no route that can carry this amount fits the chosen channels and nodes, but another route exists',
+        advice: 'Choose other channels or nodes, or leave the choice to the node',
+      };
     case 'funds':
       return ofFunds(used, evidence);
     case 'frozen':
@@ -160,6 +168,7 @@ function ofFunds(used: readonly ChannelStanding[], evidence: Evidence): Diagnosi
       "this node's channels that lead to the payee have too little balance on our side, above the channel reserve " +
       `and commitment fee: ${gaps.join(', and ')}`,
     advice: atMostOr(largestMsat, 'add the missing balance by receiving a payment or opening another channel'),
+    lacksBalance: true,
   };
 }
 

@@ -15,10 +15,12 @@ export interface ChannelStanding extends LocalChannel {
 }
 
 /**
- * The obstacles that the payer can remove, the hardest first. `funds` is the balance of our channels and their limit on
+ * The obstacles that the payer can remove, the hardest first. `steering` stands for the payer's own
+ * constraints on the route. `funds` is the balance of our channels and their limit on
  * the value in flight. `in_flight` is the share of that limit which other HTLCs use.
  */
 export const OBSTACLES = [
+  'steering',
   'funds',
   'frozen',
   'pending',
@@ -67,8 +69,9 @@ export class Trials {
   obstacles(): Obstacle[] {
     return OBSTACLES.filter((obstacle) => {
       if (obstacle === 'fee' || obstacle === 'funds') return true;
+      if (obstacle === 'steering') return this.request.steering !== undefined && this.request.circular !== true;
       if (obstacle === 'cltv') return (this.request.maxTotalCltvDelta ?? MAX_HTLC_CLTV) < MAX_HTLC_CLTV;
-      // The request of a rebalancing fixes its parts, and excludes by id the channels that it must not use.
+      // A rebalance has a fixed number of parts, and a circular payment lists the channels that it may use.
       if (this.request.circular === true && (obstacle === 'parts' || obstacle === 'pending')) return false;
       if (obstacle === 'parts') return this.maxParts < MAX_PARTS;
       if (obstacle === 'in_flight') return this.channels.some((each) => idleMsatOf(each) > each.spendableMsat);
@@ -88,6 +91,7 @@ export class Trials {
     const { amountMsat, maxFeeMsat } = this.request;
     const request = {
       ...this.request,
+      ...(lifted.includes('steering') && { steering: undefined }),
       ...(lifted.includes('fee') && { maxFeeMsat: maxFeeMsat + amountMsat + sumOf(this.channels.map(idleMsatOf)) }),
       ...(lifted.includes('cltv') && { maxTotalCltvDelta: MAX_HTLC_CLTV }),
     };

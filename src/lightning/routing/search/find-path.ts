@@ -17,6 +17,7 @@ import {
   type LocalChannel,
   type RouteRequest,
 } from '../route-request.ts';
+import { applySteering } from '../steering.ts';
 import { DEFAULT_WEIGHTS, Prices, type Weights } from '../weights.ts';
 import { findCheapestPath } from './cheapest-path.ts';
 import { walkBack, type Step } from './path.ts';
@@ -97,7 +98,8 @@ export function withSearchGraph<Result>(
   if (limits.maxHops === 0) return refuse('onion_size');
   if (limits.amount === MAX_AMOUNT_MSAT) return refuse('constrained');
 
-  const graph = new SearchGraph(adjacency, self, localChannels, request);
+  const steered = request.steering ? applySteering(adjacency.graph, self, localChannels, request) : request;
+  const graph = new SearchGraph(adjacency, self, localChannels, steered);
   try {
     const payeeKnown = graph.payee < graph.graphNodes;
     if (!payeeKnown && graph.extraInto(graph.payee).length === 0) return refuse('payee_unknown');

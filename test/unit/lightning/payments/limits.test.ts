@@ -16,7 +16,6 @@ import { Purchases } from '../../../../src/lightning/payments/http-records/purch
 import { invoiceChange, paymentChange } from '../../../../src/lightning/payments/money-changes.ts';
 import { checkAmount } from '../../../../src/lightning/payments/receiving/invoice-maker.ts';
 import { planInvoice, planKeysend } from '../../../../src/lightning/payments/sending/payment-request.ts';
-import { checkRebalancing, planRebalancing } from '../../../../src/lightning/payments/sending/rebalancing.ts';
 import { Refunds } from '../../../../src/lightning/payments/sending/refunds.ts';
 import { paymentsMigrations } from '../../../../src/lightning/payments/storage/schema.ts';
 import { OnionReplayLog } from '../../../../src/lightning/payments/switch/onion-replay-log.ts';
@@ -119,44 +118,6 @@ describe('the plan of a payment', () => {
     expect(thrownBy(() => planInvoice({ invoice: invoiceOf(), amountMsat: 0n }, payer, moment)).code).toBe(
       'amount_invalid',
     );
-  });
-
-  const channels = [1n, 2n, 3n].map((shortChannelId) => ({
-    shortChannelId,
-    peer: shortChannelId === 3n ? 'c' : 'b',
-    inboundId: shortChannelId === 1n ? undefined : 9n,
-  }));
-  it.each<Fake[]>([
-    [{}, 2, 'or both'],
-    [{ from: 1n, to: 1n }, 2, 'two different'],
-    [{ from: 1n }, 1, 'two open channels'],
-    [{ to: 1n }, 2, 'it can'],
-  ])('for a rebalancing needs two channels, and names one (%#)', (request, count, reason) => {
-    expect(
-      thrownBy(() => checkRebalancing(request, fake({ channels: channels.slice(0, count) })))?.message ?? 'it can',
-    ).toContain(reason);
-  });
-
-  it.each<Fake[]>([
-    [{ from: 1n }, ['1 in', '2 out', '3 out'], ['b', 'c']],
-    [{ to: 2n }, ['1 in', '2 out', '3 in'], ['b']],
-  ])('for a rebalancing rules out all other ways out and in (%#)', (request, excluded, hinted) => {
-    const routeHints = [
-      [{ nodeId: 'b', shortChannelId: 1n }],
-      [{ nodeId: 'b', shortChannelId: 9n }],
-      [{ nodeId: 'c', shortChannelId: 9n }],
-    ];
-    const { search } = planRebalancing(
-      fake({ search: { request: { routeHints } } }),
-      request,
-      fake({ self: 'a', channels }),
-    );
-    expect(
-      search.request.exclude?.directions?.map(
-        ({ shortChannelId, direction }) => `${shortChannelId} ${direction === 0 ? 'out' : 'in'}`,
-      ),
-    ).toEqual(excluded);
-    expect(search.request.routeHints?.map(([hop]) => hop?.nodeId)).toEqual(hinted);
   });
 });
 

@@ -9,6 +9,7 @@ import { PaymentService } from '../../../../src/lightning/payments/payment-servi
 import { InvoiceRegistry } from '../../../../src/lightning/payments/receiving/invoice-registry.ts';
 import { IdempotencyKeys } from '../../../../src/lightning/payments/sending/idempotency-keys.ts';
 import { PaymentSender } from '../../../../src/lightning/payments/sending/payment-sender.ts';
+import { PaymentStarter } from '../../../../src/lightning/payments/sending/payment-starter.ts';
 import { Refunds } from '../../../../src/lightning/payments/sending/refunds.ts';
 import { InvoiceStore } from '../../../../src/lightning/payments/storage/invoice-store.ts';
 import { Labels } from '../../../../src/lightning/payments/storage/labels.ts';
@@ -112,7 +113,7 @@ describe('a request to pay', () => {
     }
     expect(outcomes).toEqual(['invoice_expired', 'invoice_expired', 'payment_in_flight', 'done']);
     expect(await codeOf(hub.pay({ invoice, isNew: true }))).toBe('invoice_expired');
-    vi.spyOn(hub.inTurnApi, 'plan').mockImplementation(() => {
+    vi.spyOn(PaymentStarter.prototype, 'planInvoice').mockImplementation(() => {
       throw new PaymentError('invoice_wrong_network', 'another network');
     });
     expect(await codeOf(hub.pay({ invoice }))).toBe('invoice_wrong_network');
@@ -153,22 +154,8 @@ describe('a request to pay', () => {
 });
 
 describe('a refusal', () => {
-  it.each([true, false])('withdraws the invoice only of a rebalancing (%s)', async (circular) => {
-    paymentsIn(undefined).mockImplementation(() => {
-      throw new PaymentError('payment_in_flight', 'refused');
-    });
-    vi.spyOn(hub.inTurnApi, 'plan').mockReturnValue(
-      fake({ paymentHash: filled(1), search: { request: { circular } } }),
-    );
-    const withdraw = vi.spyOn(InvoiceRegistry.prototype, 'withdraw').mockImplementation(() => {});
-    expect([await codeOf(hub.pay({ invoice: '' })), withdraw.mock.calls.length]).toEqual([
-      'payment_in_flight',
-      Number(circular),
-    ]);
-  });
-
   it('meets a rebalancing over one channel before an invoice is made for it', async () => {
-    const rebalancing = hub.rebalance(fake({ amountMsat: 1n, from: 1n, to: 1n }), fake({ channels: [] }));
+    const rebalancing = hub.rebalance(fake({ amountMsat: 1n, from: 1n, to: 1n }));
     await expect(done(rebalancing)).rejects.toThrow('two different channels');
     expect(hub.listInvoices().total).toBe(0);
   });

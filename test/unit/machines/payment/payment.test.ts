@@ -59,6 +59,7 @@ const dataIn: Record<PaymentState, PaymentData> = {
   },
   sending: { ...payment, parts: [part()] },
   waiting: { ...payment, parts: [part({ htlc })] },
+  guided: { ...payment, parts: [part()] },
   succeeded: { ...payment, parts: [part({ htlc, outcome: { kind: 'succeeded' } })], paymentPreimage: preimage },
   failed: { ...payment, parts: [part({ htlc, outcome: { kind: 'failed', failure } })], failure },
   probed: { ...payment, purpose: 'probe', parts: [part({ htlc, outcome: { kind: 'arrived' } })] },
@@ -69,6 +70,8 @@ const failed = (changes: object = {}) =>
 const events = {
   search: { type: 'search' },
   routesFound: { type: 'routesFound', routes: [route] },
+  routeGiven: { type: 'routeGiven', route },
+  staleReturned: { type: 'partReturned', part: 4, shortChannelId: 1n },
   noRoute: { type: 'noRoute', failure },
   noRouteYet: { type: 'noRoute', failure, mayWait: true },
   channelFull: { type: 'channelFull', shortChannelId: 1n },
@@ -97,6 +100,7 @@ const answers: Record<PaymentState, Partial<Record<keyof typeof events, Reaction
   routing: {
     search: { to: 'routing', effects: ['findRoutes'] },
     routesFound: { to: 'sending', effects: ['sendPart'] },
+    routeGiven: { to: 'guided', effects: ['sendPart'] },
     noRoute: ignored('failed'),
     noRouteYet: { to: 'queued', effects: ['awaitGraph'] },
     channelFull: { to: 'queued', effects: ['awaitChannel'] },
@@ -124,6 +128,13 @@ const answers: Record<PaymentState, Partial<Record<keyof typeof events, Reaction
     ...failures,
     htlcOffered: ignored('waiting'),
     staleOffered: ignored('waiting'),
+    htlcFulfilled: ignored('succeeded'),
+  },
+  guided: {
+    ...failures,
+    failedForNow: ignored('failed'),
+    routeGiven: { to: 'guided', effects: ['sendPart'] },
+    htlcOffered: ignored('guided'),
     htlcFulfilled: ignored('succeeded'),
   },
   succeeded: { htlcFulfilled: ignored('succeeded'), staleFulfilled: ignored('succeeded') },

@@ -33,6 +33,7 @@ function make({ own, graph = {}, withoutBlinding = [] }: World, request: Invoice
     channels: () =>
       Object.entries(own).map(([peer, channel], channelIndex) => ({
         channelIndex,
+        shortChannelId: BigInt(channelIndex),
         peer: idOf(peer),
         policy: DEFAULT_POLICY,
         olderFees: [],

@@ -98,17 +98,16 @@ describe('the budget of a token', () => {
   it('takes only the fees of a circle, nothing for a probe, and leaves no open invoice if it refuses one', async () => {
     const { net, alice, bob } = triangle();
     const token = payer(alice);
-    const ours = { self: alice.nodeId, channels: alice.localChannels() };
     const circle = { amountMsat: 2n * BUDGET, from: TO_BOB, to: TO_CAROL };
     const [payment] = await Promise.all([
-      alice.hub.rebalance({ ...circle, maxFeeMsat: BUDGET }, ours, token.id),
+      alice.hub.rebalance({ ...circle, maxFeeMsat: BUDGET }, token.id),
       alice.hub.probe({ target: bob.nodeId, amountMsat: 2n * BUDGET }, token.id),
       net.settle(),
     ]);
     const { feeMsat } = alice.hub.getPayment(payment.paymentHash);
     expect(feeMsat).toBeGreaterThan(0n);
     expect(alice.hub.spentMsat(token)).toBe(feeMsat);
-    const refused = alice.hub.rebalance({ ...circle, maxFeeMsat: BUDGET }, ours, token.id);
+    const refused = alice.hub.rebalance({ ...circle, maxFeeMsat: BUDGET }, token.id);
     expect(await ended(net, refused)).toMatchObject({ reason: { code: 'budget_exceeded' } });
     expect(alice.hub.listInvoices({ status: 'open' }).total).toBe(0);
     finish(net);
@@ -152,8 +151,7 @@ describe('payments at random, many at once, with crashes', () => {
       const kind = random.between(0, 3);
       if (kind === 0) quietly(alice.hub.keysend({ nodeId: payee.nodeId, amountMsat, ...limits }, tokenId));
       if (kind === 1) {
-        const ours = { self: alice.nodeId, channels: alice.localChannels() };
-        quietly(alice.hub.rebalance({ amountMsat, to: random.pick([TO_BOB, TO_CAROL]), ...limits }, ours, tokenId));
+        quietly(alice.hub.rebalance({ amountMsat, to: random.pick([TO_BOB, TO_CAROL]), ...limits }, tokenId));
       }
       if (kind > 1) quietly(alice.hub.pay({ invoice: random.pick(invoices), ...limits }, tokenId));
     };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RebalanceRequest } from '../../../../../src/lightning/payments/sending/rebalancing.ts';
+import type { RebalanceRequest } from '../../../../../src/lightning/payments/sending/circles.ts';
 import { FakeNet } from '../../../../harness/payments/fixtures.ts';
 import { newNet } from '../../../../harness/payments/nets.ts';
 
@@ -17,7 +17,7 @@ function triangle(bobsBalanceMsat = BALANCE): FakeNet {
 
 async function rebalance(net: FakeNet, request: RebalanceRequest) {
   const alice = net.node('alice');
-  const begun = alice.hub.rebalance(request, { self: alice.nodeId, channels: alice.localChannels() });
+  const begun = alice.hub.rebalance(request);
   begun.catch(() => {});
   await net.settle();
   return alice.hub.getPayment((await begun).paymentHash);

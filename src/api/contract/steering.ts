@@ -1,0 +1,40 @@
+/** The fields by which a payer constrains a route. */
+import { z } from 'zod';
+import { channelRef, integer, nodeRef } from '../fields.ts';
+
+const MAX_ITEMS = 1_000;
+
+const listOf = (item: typeof nodeRef, description: string) =>
+  z
+    .array(item)
+    .min(1, { error: 'expected at least one item' })
+    .max(MAX_ITEMS, { error: `expected at most ${MAX_ITEMS} items` })
+    .optional()
+    .meta({ description });
+
+export const avoidFields = {
+  avoidNodes: listOf(nodeRef, 'Nodes that must not forward the payment'),
+  avoidChannels: listOf(channelRef, 'Channels that the route must not use, by their short channel ids'),
+};
+export const avoidFlags = { avoidNodes: '--avoid-node <nodes>', avoidChannels: '--avoid-channel <channels>' };
+
+export const steeringFields = {
+  firstChannels: listOf(channelRef, 'Our channels over which the payment may leave (default: all)'),
+  lastHop: nodeRef.optional().meta({ description: 'Node that must come right before the payee' }),
+  ...avoidFields,
+};
+export const steeringFlags = {
+  firstChannels: '--first-channel <channels>',
+  lastHop: '--last-hop <node>',
+  ...avoidFlags,
+};
+
+export const circular = z.boolean().optional().meta({
+  description: "Allow paying this node's own invoice, out over one channel and back over another",
+});
+
+export const finalCltvDelta = (byDefault: number) =>
+  integer(1, 2_016)
+    .optional()
+    .meta({ description: `The payee's min_final_cltv_expiry_delta, in blocks (default: ${byDefault})` });
+export const finalCltvFlag = { finalCltvDelta: '--final-cltv <blocks>' };
