@@ -78,7 +78,6 @@ import {
 } from '../render/wallet.ts';
 import { isAll } from '../splice-words.ts';
 import { close, open, openmany, splice } from './channels.ts';
-import { setpolicy } from './setpolicy.ts';
 import {
   invoices,
   keysend,
@@ -92,6 +91,7 @@ import {
   route,
   sendroute,
 } from './payments.ts';
+import { setpolicy } from './setpolicy.ts';
 import { addtower, checkTowers } from './towers.ts';
 
 export const coreCommands = [
