@@ -27,6 +27,10 @@ export const updateExtension = tlvStream({
 export const hasInboundFee = (fee: InboundFee | undefined): fee is InboundFee =>
   fee !== undefined && (fee.baseMsat !== 0 || fee.proportionalMillionths !== 0);
 
+/** Returns whether the fee is above zero for some amounts. */
+export const isSurcharge = (fee: InboundFee | undefined): fee is InboundFee =>
+  fee !== undefined && (fee.baseMsat > 0 || fee.proportionalMillionths > 0);
+
 /** Returns the extension of a `channel_update` that announces the fee, or undefined if there is no fee to announce. */
 export function encodeInboundFee(fee: InboundFee | undefined): Uint8Array | undefined {
   return hasInboundFee(fee) ? encode(updateExtension, { inboundFee: fee }) : undefined;

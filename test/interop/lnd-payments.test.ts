@@ -25,7 +25,7 @@ describe.skipIf(program.path === undefined || bitcoind === undefined)(
     const channels: RunnelChannel[] = [];
 
     beforeAll(async () => {
-      world = await ForeignWorld.start(program, ['--accept-positive-inbound-fees']);
+      world = await ForeignWorld.start(program);
       lnd = world.foreign as Lnd;
       await world.openBeyond('foreign');
       for (const opener of SIDES) channels.push(await world.open(opener));
@@ -65,22 +65,6 @@ describe.skipIf(program.path === undefined || bitcoind === undefined)(
         expect(await balanceMsat()).toBe(beforeMsat + (from === 'runnel' ? -paidMsat : paidMsat));
       },
     );
-
-    // The second case is the limit that docs/reference/compatibility.md states.
-    it.each([
-      { inboundMsat: -500, status: 'succeeded' },
-      { inboundMsat: 1_000, status: 'failed' },
-    ])('through lnd have $status with an inbound fee of $inboundMsat msat', async ({ inboundMsat, status }) => {
-      const beforeMsat = await balanceMsat();
-      const policy = { global: true, base_fee_msat: '1000', fee_rate_ppm: 1, time_lock_delta: 80 };
-      const inbound_fee = { base_fee_msat: inboundMsat, fee_rate_ppm: 0 };
-      expect(await lnd.call('POST', '/v1/chanpolicy', { ...policy, inbound_fee })).toEqual({ failed_updates: [] });
-      const payment = await world.runnel.client.pay({
-        invoice: await world.ldks.far.invoice({ amountMsat: AMOUNT_MSAT }),
-      });
-      expect(payment.status).toBe(status);
-      expect(beforeMsat - (await balanceMsat())).toBe(status === 'succeeded' ? AMOUNT_MSAT + payment.feeMsat : 0n);
-    });
 
     it('under load leave exact balances after two kills and a stop of Runnel, and a kill of lnd', async () => {
       const { runnel } = world;

@@ -32,8 +32,17 @@ export function localChannelsOf(graph: ChannelGraph, nodeId: NodeId): LocalChann
     const policy = graph.policy(shortChannelId, directionOf(nodeId, peer));
     if (policy === undefined || policy.disabled) return [];
     const { htlcMinimumMsat, htlcMaximumMsat } = policy;
+    const inboundFee = graph.policy(shortChannelId, directionOf(peer, nodeId))?.inboundFee;
     return [
-      { shortChannelId, peer, spendableMsat: channel.capacityMsat, htlcMinimumMsat, htlcMaximumMsat, online: true },
+      {
+        shortChannelId,
+        peer,
+        spendableMsat: channel.capacityMsat,
+        htlcMinimumMsat,
+        htlcMaximumMsat,
+        online: true,
+        inboundFee,
+      },
     ];
   });
 }

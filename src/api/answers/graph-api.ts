@@ -4,9 +4,9 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
-import type { EdgePolicy } from '../../lightning/routing/graph/channel.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { policyView } from './channels/policy-view.ts';
 import { findNode } from './refs/find-node.ts';
 
 type GraphNode = Output<'graph'>['nodes'][number];
@@ -33,7 +33,7 @@ function channelView({ graph }: ApiNode, scid: bigint): GraphChannel[] {
   const channel = graph.channel(scid);
   if (channel === undefined) return [];
   const [policy1, policy2] = [graph.policy(scid, 0), graph.policy(scid, 1)].map(
-    (policy) => policy && policyView(policy),
+    (policy) => policy && { ...policyView(policy), updatedAt: policy.timestamp },
   );
   return [
     {
@@ -46,18 +46,6 @@ function channelView({ graph }: ApiNode, scid: bigint): GraphChannel[] {
       ...(policy2 && { policy2 }),
     },
   ];
-}
-
-function policyView(policy: EdgePolicy): NonNullable<GraphChannel['policy1']> {
-  return {
-    feeBaseMsat: BigInt(policy.feeBaseMsat),
-    feeProportionalMillionths: policy.feeProportionalMillionths,
-    cltvExpiryDelta: policy.cltvExpiryDelta,
-    htlcMinimumMsat: BigInt(policy.htlcMinimumMsat),
-    htlcMaximumMsat: BigInt(policy.htlcMaximumMsat),
-    disabled: policy.disabled,
-    updatedAt: policy.timestamp,
-  };
 }
 
 function nodeView(node: Pick<ApiNode, 'gossip'>, nodeId: NodeId): GraphNode {

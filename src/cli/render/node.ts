@@ -6,6 +6,7 @@ import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { counted, harmless, list, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { satCell } from './cells.ts';
+import { renderInboundFee } from './channels.ts';
 import { fullNodeName } from './names.ts';
 import { renderAlarms } from './pending.ts';
 
@@ -159,7 +160,11 @@ function renderNumPending({ numPendingChannels, numClosingChannels }: Output<'ge
 
 function renderFee(policy: Output<'graph'>['channels'][number]['policy1']): string | undefined {
   if (policy === undefined) return undefined;
-  return policy.disabled ? 'disabled' : `${formatMsat(policy.feeBaseMsat)} + ${policy.feeProportionalMillionths} ppm`;
+  const fee = policy.disabled
+    ? 'disabled'
+    : `${formatMsat(policy.feeBaseMsat)} + ${policy.feeProportionalMillionths} ppm`;
+  const inbound = renderInboundFee(policy);
+  return inbound === undefined ? fee : `${fee} (inbound ${inbound})`;
 }
 
 export function renderLabel({ label }: Output<'label' | 'labeltx'>): string {

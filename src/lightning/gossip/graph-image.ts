@@ -31,6 +31,8 @@ const COLUMNS: { readonly [Name in keyof GraphImage]: readonly [ColumnType, numb
   timestamp: [Uint32Array, 2, 'channel'],
   feeBase: [Uint32Array, 2, 'channel'],
   feePpm: [Uint32Array, 2, 'channel'],
+  inboundBase: [Int32Array, 2, 'channel'],
+  inboundPpm: [Int32Array, 2, 'channel'],
   checksum: [Uint32Array, 2, 'channel'],
   addedAt: [Uint32Array, 1, 'channel'],
   spentHeight: [Uint32Array, 1, 'channel'],
@@ -46,7 +48,7 @@ const COLUMNS: { readonly [Name in keyof GraphImage]: readonly [ColumnType, numb
 };
 const NAMES = Object.keys(COLUMNS) as (keyof GraphImage)[];
 
-const VERSION = 3;
+const VERSION = 4;
 /**
  * The header has four numbers of 32 bits: the version, a checksum (CRC32) of all that follows the header, and the
  * counts of channels and nodes.

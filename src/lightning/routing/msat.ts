@@ -1,3 +1,4 @@
+import { MAX_INBOUND_MILLIONTHS } from '../../../protocols/gossip/inbound-fee.ts';
 import type { Msat } from '../../../protocols/units.ts';
 
 /**
@@ -52,4 +53,26 @@ export function forwardingFeeMsat(amount: number, base: number, ppm: number): nu
   const q = Math.floor(amount / MILLION);
   const r = amount - q * MILLION;
   return base + q * ppm + Math.floor((r * ppm) / MILLION);
+}
+
+/**
+ * Returns lnd's inbound fee on `charged`, the forwarded amount plus the outbound fee. The caller keeps the node's total
+ * fee from falling below zero. This is the arithmetic of `totalFeeMsat`, and as exact as `forwardingFeeMsat`.
+ */
+export function inboundFeeMsat(charged: number, base: number, ppm: number): number {
+  const proportional = forwardingFeeMsat(charged, 0, Math.min(Math.abs(ppm), MAX_INBOUND_MILLIONTHS));
+  return ppm < 0 ? base - proportional : base + proportional;
+}
+
+/**
+ * Returns a lower bound on an inbound fee, if the node forwards at least `amount` and receives at most `ceiling`.
+ *
+ * A discount of the share r grows with the charged amount c. The node receives at least c·(1 - r) + base, which bounds c.
+ */
+export function leastInboundFeeMsat(amount: number, ceiling: number, base: number, ppm: number): number {
+  if (ppm >= 0) return inboundFeeMsat(amount, base, ppm);
+  if (ppm <= -MILLION) return -MAX_AMOUNT_MSAT;
+  const most = (Math.max(ceiling - base, 0) * -ppm) / (MILLION + ppm);
+  // The factor makes up for rounding errors in `most`.
+  return Math.max(-MAX_AMOUNT_MSAT, base - Math.floor(most * (1 + 1e-12)));
 }

@@ -1,3 +1,4 @@
+import type { InboundFee } from '../../../protocols/gossip/inbound-fee.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { BlindedTail } from './blinded/blinded-tail.ts';
 import { RoutingError } from './errors.ts';
@@ -18,6 +19,8 @@ export interface LocalChannel {
   readonly htlcMaximumMsat: Msat;
   /** True if the peer is connected and the channel is in normal operation. */
   readonly online: boolean;
+  /** The peer charges this for payments that it forwards from this channel. */
+  readonly inboundFee?: InboundFee | undefined;
 }
 
 /**

@@ -195,7 +195,7 @@ export function explainRoute(adjacency: AdjacencyIndex, weights: Weights, self: 
     return {
       shortChannelId,
       feeMsat: route.hops[index]?.feeMsat ?? 0n,
-      lockPriceMsat: msatOf(prices.ofLock(clampMsat(incoming?.amountMsat ?? 0n), blocks)),
+      lockPriceMsat: msatOf(prices.ofLock(sent, blocks)),
       riskPriceMsat: msatOf(prices.ofRisk(estimate.lower, estimate.upper, sent, works)),
       chancePpm: Math.round(hopChance * 1e6),
       atLeastMsat: msatOf(estimate.lower),

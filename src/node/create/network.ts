@@ -16,7 +16,7 @@ import type { StorageError } from '../../common/storage/database.ts';
 import { Backups } from '../../lightning/backup/backups.ts';
 import { Waking } from '../../lightning/chain/waking.ts';
 import { relaysZeroFee } from '../../lightning/chain/zero-fee-relay.ts';
-import { channelStandings, localChannels } from '../../lightning/channels/local-channels.ts';
+import { channelStandings, localChannels, type InboundFeeOf } from '../../lightning/channels/local-channels.ts';
 import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import { ChannelAccepter, type ChannelAccepterOptions } from '../../lightning/channels/opening/channel-accepter.ts';
 import { ChannelOpener } from '../../lightning/channels/opening/channel-opener.ts';
@@ -82,15 +82,16 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   });
   const graph = new ChannelGraph();
   const liquidity = new MissionControl(clock);
+  const inboundFeeOf: InboundFeeOf = (channel) => updates.theirs(channel)?.inboundFee;
   const router = new Router({
     self,
     chainHash,
     graph,
     liquidity,
     ...(weights && { weights }),
-    localChannels: (peer) => localChannels(channels, peer),
+    localChannels: (peer) => localChannels(channels, peer, inboundFeeOf),
     clock,
-    channelStandings: () => channelStandings(channels),
+    channelStandings: () => channelStandings(channels, inboundFeeOf),
   });
   const light = options.chain.light && {
     ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),

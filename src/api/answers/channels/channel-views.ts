@@ -32,6 +32,7 @@ import type { EndingParts } from '../reads.ts';
 import { commitmentsOf } from './commitment-views.ts';
 import { dualFundingView } from './dual-funding-views.ts';
 import { confirmationsOf, htlcViews, isPendingIn } from './part-views.ts';
+import { inboundFeeView, policyView } from './policy-view.ts';
 import { aliasOf, type ShownChannel } from './shown-channel.ts';
 import { formerFundingsView, spliceView } from './splice-views.ts';
 
@@ -133,16 +134,7 @@ function policiesOf(node: ApiNode, data: ChannelData, value: ChannelSnapshot['va
   const theirs = node.updates.theirs({ data, nodeId: hexOf(data.remoteNodeId) });
   return {
     local: localPolicy(node, data, value.connection !== 'online'),
-    ...(theirs && {
-      remote: {
-        feeBaseMsat: BigInt(theirs.feeBaseMsat),
-        feeProportionalMillionths: theirs.feeProportionalMillionths,
-        cltvExpiryDelta: theirs.cltvExpiryDelta,
-        htlcMinimumMsat: BigInt(theirs.htlcMinimumMsat),
-        htlcMaximumMsat: BigInt(theirs.htlcMaximumMsat),
-        disabled: theirs.disabled,
-      },
-    }),
+    ...(theirs && { remote: policyView(theirs) }),
   };
 }
 
@@ -159,10 +151,7 @@ export function localPolicy(node: ApiNode, data: ChannelData, disabled: boolean)
     ...limits,
     disabled: disabled || isSwitchedOff || limits.htlcMinimumMsat > limits.htlcMaximumMsat,
     forwarding: isSwitchedOff ? 'off' : 'on',
-    ...(inboundFee && {
-      inboundFeeBaseMsat: BigInt(inboundFee.baseMsat),
-      inboundFeeProportionalMillionths: inboundFee.proportionalMillionths,
-    }),
+    ...inboundFeeView(inboundFee),
     ...(delayed && { nextUpdateAt: Math.ceil(delayed.untilMs / 1_000) }),
     ...(followsBalance && { followsBalance }),
   };

@@ -14,8 +14,7 @@ const OF_CHANNEL: Readonly<Record<string, ChannelText>> = {
   required_channel_feature_missing: () => 'their channel requires a feature that this payment lacks',
   unknown_next_peer: (_, to) => `${to} is offline, or their channel is closed`,
   amount_below_minimum: () => 'the amount is below the HTLC minimum of their channel',
-  fee_insufficient: (from) =>
-    `${from} wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)`,
+  fee_insufficient: (from) => `${from} wants a higher fee than this node knows from gossip`,
   incorrect_cltv_expiry: (from) => `${from} requires a larger CLTV delta than it announced`,
   expiry_too_soon: () => 'the payment would expire too soon',
   channel_disabled: (_, to) => `${to} is offline`,

@@ -2,6 +2,7 @@
  * Selects the channels for blinded paths to this node. docs/payments/blinded-paths.md explains how much privacy the
  * paths provide.
  */
+import { isSurcharge } from '../../../../protocols/gossip/inbound-fee.ts';
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import { isInGossip } from '../receiving/route-hints.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../switch/directory.ts';
@@ -106,7 +107,7 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
   // If we lack the inbound liquidity for the whole amount, do not cap each path's HTLC maximum at our current
   // liquidity. We may gain more liquidity before the payment arrives.
   const over = ({ own }: LastHop, channels: readonly InboundChannel[]): InboundRoute => ({
-    channels,
+    channels: channels.map((channel, index) => withSurcharge(directory, channel, channels[index - 1]?.from, request)),
     receivableMsat: missingMsat > 0n ? undefined : own.receivableMsat,
   });
   const routes = needed.map((lastHop) => over(lastHop, [lastHop.channel]));
@@ -149,11 +150,45 @@ function channelBefore(
 ): InboundChannel | undefined {
   return directory
     .channelsInto(peer)
-    .filter((channel) => channel.from !== self && isFit(channel, THIRD_PARTY_LIMITS, amountMsat))
+    .filter(
+      (channel) => channel.from !== self && isFit(channel, THIRD_PARTY_LIMITS, amountMsat) && isAffordable(channel),
+    )
     .filter(({ htlcMaximumMsat }) => htlcMaximumMsat >= 2n * (amountMsat ?? 1n))
     .sort((a, b) => Number(b.htlcMaximumMsat - a.htlcMaximumMsat) || Number(a.shortChannelId - b.shortChannelId))
     .find(({ from }) => directory.hasRouteBlinding(from) && isReachable(directory, from, [self, peer]));
 }
+
+/**
+ * Adds to a channel's fee the highest inbound surcharge that its node asks for on the channels from the node `previous`,
+ * or on any channel if it is the introduction node. Inside a blinded path a node keeps only the fee that we write into
+ * the path, so the payer cannot add the surcharge. Discounts are left out, since they depend on the payer's route.
+ */
+function withSurcharge(
+  directory: Directory,
+  channel: InboundChannel,
+  previous: NodeId | undefined,
+  { self }: PathRequest,
+): InboundChannel {
+  let [baseMsat, rate] = [0, 0];
+  for (const entry of directory.channelsInto(channel.from)) {
+    const isOnTheWay = previous === undefined ? entry.from !== self : entry.from === previous;
+    if (!isOnTheWay || !isSurcharge(entry.feeOnArrival) || !isAffordable(entry)) continue;
+    baseMsat = Math.max(baseMsat, entry.feeOnArrival.baseMsat);
+    rate = Math.max(rate, entry.feeOnArrival.proportionalMillionths);
+  }
+  // The inbound rate also applies to the outbound fee.
+  const raised = (value: number): number => value + Math.ceil((value * rate) / 1e6);
+  return {
+    ...channel,
+    feeBaseMsat: raised(channel.feeBaseMsat) + baseMsat,
+    feeProportionalMillionths: raised(channel.feeProportionalMillionths) + rate,
+  };
+}
+
+/** Every payer would pay a surcharge that a path allows for, so paths do not allow for a prohibitive one. */
+const isAffordable = ({ feeOnArrival }: InboundChannel): boolean =>
+  (feeOnArrival?.baseMsat ?? 0) <= THIRD_PARTY_LIMITS.feeBaseMsat &&
+  (feeOnArrival?.proportionalMillionths ?? 0) <= THIRD_PARTY_LIMITS.feeProportionalMillionths;
 
 /** Returns true if `nodeId` has a channel from at least one node that is not listed in `behind`. */
 const isReachable = (directory: Directory, nodeId: NodeId, behind: readonly NodeId[]): boolean =>

@@ -55,6 +55,8 @@ type HtlcLimits = Pick<ForwardingPolicy, 'htlcMinimumMsat' | 'htlcMaximumMsat'>;
 export interface InboundChannel extends ForwardingPolicy {
   readonly from: NodeId;
   readonly shortChannelId: bigint;
+  /** The inbound fee of the node into which the channel leads. */
+  readonly feeOnArrival?: InboundFee | undefined;
 }
 
 /** A read-only view of the node's channels and chain tip, for the payment code. */

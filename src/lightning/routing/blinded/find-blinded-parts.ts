@@ -1,4 +1,7 @@
+import { isSurcharge } from '../../../../protocols/gossip/inbound-fee.ts';
 import { maxOf, sumOf } from '../../../../protocols/units.ts';
+import { channelsInto } from '../graph/channel-graph.ts';
+import { directionOf } from '../graph/channel.ts';
 import type { NoRoute } from '../no-route.ts';
 import { findParts, type FoundParts } from '../parts/find-parts.ts';
 import type { ExcludedDirection, RouteRequest } from '../route-request.ts';
@@ -41,12 +44,32 @@ function preferringFreshPaths(context: PathContext, request: RouteRequest, maxPa
     const roomMsat = policy.htlcMaximumMsat - sumOf(reserved.filter(isOfPath).map((held) => held.amountMsat));
     return roomMsat < amountMsat ? [{ ...edge, fromMsat: maxOf(roomMsat, 0n) + 1n }] : [];
   });
+  const surcharged = surchargedEntries(context, request);
+  const best = (more: readonly ExcludedDirection[]): FoundParts | NoRoute => {
+    const result = surcharged.length > 0 ? without([...more, ...surcharged]) : undefined;
+    return result?.found === true ? result : without(more);
+  };
   if (avoided.length > 0) {
-    const fresh = without(avoided);
+    const fresh = best(avoided);
     if (fresh.found) return fresh;
   }
   const givenUp = blindedPaths.filter(({ index }) => failuresOf(request, index) >= MAX_FAILURES);
-  return without(givenUp.map(({ index }) => edgeOfPath(index)));
+  return best(givenUp.map(({ index }) => edgeOfPath(index)));
+}
+
+/**
+ * Returns the channels on which an introduction node asks for an inbound surcharge. A payer cannot pay it, so these
+ * channels work only if the payee has allowed for it in the path's fee, and they are the last resort.
+ */
+function surchargedEntries(context: PathContext, { blindedPaths = [] }: RouteRequest): ExcludedDirection[] {
+  const { self, localChannels, adjacency } = context;
+  return [...new Set(blindedPaths.map(({ introduction }) => introduction))].flatMap((nodeId) => {
+    const own = localChannels.filter(({ peer, inboundFee }) => peer === nodeId && isSurcharge(inboundFee));
+    const others = channelsInto(adjacency.graph, nodeId).filter(({ feeOnArrival }) => isSurcharge(feeOnArrival));
+    return [...own.map(({ shortChannelId }) => ({ from: self, shortChannelId })), ...others].map(
+      ({ from, shortChannelId }) => ({ shortChannelId, direction: directionOf(from, nodeId) }),
+    );
+  });
 }
 
 /** Each failure in a path has added one exclusion to the request. */

@@ -27,6 +27,13 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
   knownAt = new Int32Array(0);
   /** The keys are the indices of nodes that failed. */
   readonly failedNodes = new Map<number, NodeId>();
+  /** The nodes that have an inbound fee on some channel. */
+  readonly chargingNodes = new Set<number>();
+  /** By node: the lowest base and the lowest rate among its inbound fees, neither above zero. */
+  lowestInboundBase = new Int32Array(0);
+  lowestInboundPpm = new Int32Array(0);
+  /** By edge: the next one in the ring of all edges from the same node to the same node. */
+  nextParallel = new Int32Array(0);
   readonly #known: (LiquidityBounds | undefined)[] = [];
   readonly #freeKnown: number[] = [];
   readonly #changedNodes = new Set<number>();
@@ -44,8 +51,13 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     const { nodeSlots, channelSlots } = this.graph;
     this.outOf.resize(nodeSlots);
     this.into.resize(nodeSlots);
+    if (this.lowestInboundBase.length < nodeSlots) {
+      this.lowestInboundBase = grown(this.lowestInboundBase, 2 * nodeSlots);
+      this.lowestInboundPpm = grown(this.lowestInboundPpm, 2 * nodeSlots);
+    }
     if (this.knownAt.length < 2 * channelSlots) {
       this.knownAt = grown(this.knownAt, Math.max(2 * channelSlots, 2 * this.knownAt.length));
+      this.nextParallel = grown(this.nextParallel, this.knownAt.length);
     }
     for (const node of this.#changedNodes) this.#rebuildNode(node);
     this.#changedNodes.clear();
@@ -107,6 +119,7 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
         liquidity.boundsOf({ shortChannelId: shortChannelId[out >> 1] as bigint, direction: (out & 1) as 0 | 1 }),
       );
     }
+    this.#indexInboundFees(node, into);
     this.#fill(this.into, node, into, 1);
     this.#fill(
       this.outOf,
@@ -117,6 +130,28 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     const nodeId = into.length === 0 ? undefined : graph.nodeId(node);
     if (nodeId !== undefined && liquidity.hasNodeFailed(nodeId)) this.failedNodes.set(node, nodeId);
     else this.failedNodes.delete(node);
+  }
+
+  #indexInboundFees(node: number, into: readonly number[]): void {
+    const { ends, inboundBase, inboundPpm } = this.graph.arrays();
+    const { nextParallel } = this;
+    const firstFrom = new Map<number, number>();
+    let [baseMsat, proportionalMillionths, isCharging] = [0, 0, false];
+    for (const edge of into) {
+      const first = firstFrom.get(ends[edge] as number) ?? edge;
+      firstFrom.set(ends[edge] as number, first);
+      nextParallel[edge] = nextParallel[first] as number;
+      nextParallel[first] = edge;
+      const base = inboundBase[edge ^ 1] as number;
+      const ppm = inboundPpm[edge ^ 1] as number;
+      isCharging ||= base !== 0 || ppm !== 0;
+      baseMsat = Math.min(baseMsat, base);
+      proportionalMillionths = Math.min(proportionalMillionths, ppm);
+    }
+    this.lowestInboundBase[node] = baseMsat;
+    this.lowestInboundPpm[node] = proportionalMillionths;
+    if (isCharging) this.chargingNodes.add(node);
+    else this.chargingNodes.delete(node);
   }
 
   /** `side` is 0 for edges that begin at the node, and 1 for edges that end there. */

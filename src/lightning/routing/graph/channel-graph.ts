@@ -1,3 +1,4 @@
+import { hasInboundFee, type InboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { RoutingError } from '../errors.ts';
@@ -138,6 +139,10 @@ export class ChannelGraph {
     const e = 2 * c + direction;
     const flags = at(this.#arrays.policyFlags, e);
     if ((flags & POLICY_KNOWN) === 0) return undefined;
+    const inboundFee = {
+      baseMsat: at(this.#arrays.inboundBase, e),
+      proportionalMillionths: at(this.#arrays.inboundPpm, e),
+    };
     return {
       timestamp: at(this.#arrays.timestamp, e),
       disabled: (flags & POLICY_DISABLED) !== 0,
@@ -146,6 +151,7 @@ export class ChannelGraph {
       htlcMaximumMsat: msatOf(at(this.#arrays.htlcMaximum, e)),
       feeBaseMsat: at(this.#arrays.feeBase, e),
       feeProportionalMillionths: at(this.#arrays.feePpm, e),
+      ...(hasInboundFee(inboundFee) && { inboundFee }),
     };
   }
 
@@ -210,6 +216,8 @@ export class ChannelGraph {
     for (const e of [2 * c, 2 * c + 1]) {
       this.#arrays.policyFlags[e] = 0;
       this.#arrays.timestamp[e] = 0;
+      this.#arrays.inboundBase[e] = 0;
+      this.#arrays.inboundPpm[e] = 0;
       this.#arrays.link(e);
     }
     this.#notify(2 * c);
@@ -238,6 +246,8 @@ export class ChannelGraph {
     this.#arrays.htlcMaximum[e] = htlcMaximum;
     this.#arrays.feeBase[e] = policy.feeBaseMsat;
     this.#arrays.feePpm[e] = policy.feeProportionalMillionths;
+    this.#arrays.inboundBase[e] = policy.inboundFee?.baseMsat ?? 0;
+    this.#arrays.inboundPpm[e] = policy.inboundFee?.proportionalMillionths ?? 0;
     this.#notify(e);
     return 'applied';
   }
@@ -322,16 +332,23 @@ function at(array: { readonly [index: number]: number }, index: number): number 
   return array[index] ?? 0;
 }
 
-/** Returns the channels over which payments can come to a node, each with the policy of the node at its other end. */
-export function channelsInto(
-  graph: ChannelGraph,
-  nodeId: NodeId,
-): (EdgePolicy & { readonly from: NodeId; readonly shortChannelId: bigint })[] {
+/** A channel into a node, with the policy of the node at its other end. */
+export interface ChannelInto extends EdgePolicy {
+  readonly from: NodeId;
+  readonly shortChannelId: bigint;
+  /** The inbound fee of the node into which the channel leads. */
+  readonly feeOnArrival: InboundFee | undefined;
+}
+
+/** Returns the channels over which payments can come to a node. */
+export function channelsInto(graph: ChannelGraph, nodeId: NodeId): ChannelInto[] {
   return graph.channelsOf(nodeId).flatMap((shortChannelId) => {
     const channel = graph.channel(shortChannelId);
     if (channel?.usable !== true) return [];
     const from = channel.nodeId1 === nodeId ? channel.nodeId2 : channel.nodeId1;
     const policy = graph.policy(shortChannelId, directionOf(from, nodeId));
-    return policy === undefined || policy.disabled ? [] : [{ from, shortChannelId, ...policy }];
+    if (policy === undefined || policy.disabled) return [];
+    const feeOnArrival = graph.policy(shortChannelId, directionOf(nodeId, from))?.inboundFee;
+    return [{ from, shortChannelId, feeOnArrival, ...policy }];
   });
 }

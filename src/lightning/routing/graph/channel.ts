@@ -1,4 +1,5 @@
 import { isDisabled } from '../../../../protocols/gossip/channel-update.ts';
+import { decodeInboundFee, type InboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 import { RoutingError } from '../errors.ts';
@@ -13,6 +14,11 @@ export interface ChannelDirection {
   readonly shortChannelId: bigint;
   readonly direction: Direction;
 }
+
+export const opposite = ({ shortChannelId, direction }: ChannelDirection): ChannelDirection => ({
+  shortChannelId,
+  direction: direction === 0 ? 1 : 0,
+});
 
 /** Makes a key for maps: the short channel id, then the direction's bit. */
 export const directionKeyOf = ({ shortChannelId, direction }: ChannelDirection): bigint =>
@@ -30,6 +36,8 @@ export interface EdgePolicy {
   readonly htlcMaximumMsat: Msat;
   readonly feeBaseMsat: number;
   readonly feeProportionalMillionths: number;
+  /** The same node charges this for payments that arrive over the channel, in the opposite direction. */
+  readonly inboundFee?: InboundFee;
 }
 
 /** Gossip announced this channel. BOLT 7: `nodeId1` is the lexicographically lesser id. */
@@ -69,6 +77,7 @@ export function directionOf(from: NodeId, to: NodeId): Direction {
 }
 
 export function policyOf(update: MessageOf<'channel_update'>): EdgePolicy {
+  const inboundFee = decodeInboundFee(update.extension);
   return {
     timestamp: update.timestamp,
     disabled: isDisabled(update),
@@ -77,6 +86,7 @@ export function policyOf(update: MessageOf<'channel_update'>): EdgePolicy {
     htlcMaximumMsat: update.htlcMaximumMsat,
     feeBaseMsat: update.feeBaseMsat,
     feeProportionalMillionths: update.feeProportionalMillionths,
+    ...(inboundFee && { inboundFee }),
   };
 }
 
@@ -105,6 +115,8 @@ export function checkPolicy(policy: EdgePolicy): void {
   const u32: (keyof EdgePolicy)[] = ['timestamp', 'feeBaseMsat', 'feeProportionalMillionths'];
   for (const field of u32) checkInteger(field, policy[field], MAX_U32);
   checkInteger('cltvExpiryDelta', policy.cltvExpiryDelta, 0xffff);
+  for (const value of Object.values(policy.inboundFee ?? {}))
+    checkInteger('inboundFee', value, 2 ** 31 - 1, -(2 ** 31));
   for (const field of ['htlcMinimumMsat', 'htlcMaximumMsat'] as const) {
     if (policy[field] < 0n || policy[field] > MAX_U64) {
       throw new RoutingError('invalid_policy', `expected ${field} in 64 bits, got ${policy[field]}`);
@@ -112,11 +124,11 @@ export function checkPolicy(policy: EdgePolicy): void {
   }
 }
 
-function checkInteger(field: string, value: unknown, max: number): void {
-  if (typeof value !== 'number' || !Number.isInteger(value) || value < 0 || value > max) {
+function checkInteger(field: string, value: unknown, max: number, min = 0): void {
+  if (typeof value !== 'number' || !Number.isInteger(value) || value < min || value > max) {
     throw new RoutingError(
       'invalid_policy',
-      `expected ${field} to be an integer from 0 to ${max}, got ${String(value)}`,
+      `expected ${field} to be an integer from ${min} to ${max}, got ${String(value)}`,
     );
   }
 }

@@ -30,6 +30,9 @@ export interface GraphArrays {
   readonly htlcMaximum: Float64Array;
   readonly feeBase: Uint32Array;
   readonly feePpm: Uint32Array;
+  /** The inbound fee in the policy of edge `e`. It applies to payments over edge `e ^ 1`. */
+  readonly inboundBase: Int32Array;
+  readonly inboundPpm: Int32Array;
   readonly nextInto: Int32Array;
   readonly firstInto: Int32Array;
   readonly nodeUsable: Uint8Array;

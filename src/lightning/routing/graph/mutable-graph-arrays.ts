@@ -14,6 +14,8 @@ const OF_CHANNEL = {
   htlcMaximum: 2,
   feeBase: 2,
   feePpm: 2,
+  inboundBase: 2,
+  inboundPpm: 2,
 } as const;
 const CHANNEL_COLUMNS = Object.keys(OF_CHANNEL) as (keyof typeof OF_CHANNEL)[];
 
@@ -30,6 +32,8 @@ export class MutableGraphArrays implements GraphArrays {
   htlcMaximum: Float64Array = new Float64Array(0);
   feeBase: Uint32Array = new Uint32Array(0);
   feePpm: Uint32Array = new Uint32Array(0);
+  inboundBase: Int32Array = new Int32Array(0);
+  inboundPpm: Int32Array = new Int32Array(0);
   nextInto: Int32Array = new Int32Array(0);
   firstInto: Int32Array = new Int32Array(0);
   nodeUsable: Uint8Array = new Uint8Array(0);

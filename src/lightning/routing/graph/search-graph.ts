@@ -1,14 +1,16 @@
+import { NO_INBOUND_FEE, type InboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
+import { HIDDEN_PAYEE, pathOfEdge } from '../blinded/blinded-tail.ts';
 import { penalized, type Estimate, type MissionControl } from '../liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import type { LocalChannel, RouteRequest } from '../route-request.ts';
 import type { SearchWorkspace } from '../search/search-workspace.ts';
 import type { AdjacencyIndex } from './adjacency-index.ts';
 import type { ChannelGraph } from './channel-graph.ts';
-import { directionOf, type ChannelDirection } from './channel.ts';
+import { directionKeyOf, directionOf, opposite, type ChannelDirection } from './channel.ts';
 import { ExtraEdges, type ExtraEdge } from './extra-edges.ts';
 import { MAYBE_SPLICED, type GraphArrays } from './graph-arrays.ts';
+import { InboundFees } from './inbound-fees.ts';
 import { ExcludedChannels, mostExtraNodes, requestEdges, type RequestEdge } from './request-edges.ts';
 
 /** `SearchGraph.edgeMask` has one of these marks for an edge. */
@@ -19,6 +21,8 @@ export const EDGE_LOADED = 4;
 export const NODE_EXCLUDED = 1;
 export const NODE_HAS_EXTRA = 2;
 export const NODE_FAILED = 4;
+/** A blinded path begins at the node. inbound-fees.ts has the bits 8 and 16. */
+export const NODE_INTRODUCES = 32;
 
 /**
  * A search runs on this graph: the channel graph, overlaid with what holds for one payment alone. Nodes and edges that
@@ -40,12 +44,15 @@ export class SearchGraph {
   readonly payee: number;
   readonly edgeMask: Uint8Array;
   readonly nodeMask: Uint8Array;
+  readonly inboundFees: InboundFees;
 
   readonly #extraNodes = new Map<NodeId, number>();
   readonly #extraNodeIds: NodeId[] = [];
   readonly #extras: ExtraEdges;
   readonly #liquidity: MissionControl;
   readonly #excluded: ExcludedChannels;
+  /** By `directionKeyOf` the direction to which they apply: the inbound fees in the request's own policies. */
+  readonly #newInboundFees = new Map<bigint, InboundFee>();
   /** By edge: the amount that parts in flight hold in it. */
   readonly #reserved = new Map<number, number>();
   /** By edge: the amount that other parts of the same payment already send over it. */
@@ -71,6 +78,11 @@ export class SearchGraph {
     // A circular payment begins at a node of its own, so that its path may end where it begins.
     this.source = request.payee === self ? this.#addNode('') : this.#resolve(self);
     this.payee = this.#resolve(request.blindedPaths === undefined ? request.payee : HIDDEN_PAYEE);
+    this.inboundFees = new InboundFees(adjacency, this.source, this.payee);
+    for (const override of request.policyOverrides ?? [])
+      this.#setInboundFee(opposite(override), override.policy.inboundFee ?? NO_INBOUND_FEE);
+    for (const { introduction } of request.blindedPaths ?? [])
+      this.workspace.markNode(this.#resolve(introduction), NODE_INTRODUCES);
     for (const nodeId of request.exclude?.nodes ?? []) this.workspace.markNode(this.#resolve(nodeId), NODE_EXCLUDED);
     for (const node of adjacency.failedNodes.keys()) this.workspace.markNode(node, NODE_FAILED);
     for (const edge of this.#excluded.directions()) this.#markExcluded(edge);
@@ -193,6 +205,14 @@ export class SearchGraph {
     return edge < this.graphEdges ? (this.arrays.htlcMaximum[edge] as number) : this.extra(edge).htlcMaximum;
   }
 
+  /**
+   * Returns whether the edge stands for a blinded path. Its introduction node deducts the fee that the payee has written
+   * into the path and passes on the rest, so a payer can neither take a discount there nor pay a surcharge.
+   */
+  isBlinded(edge: number): boolean {
+    return edge >= this.graphEdges && pathOfEdge(this.extra(edge).shortChannelId) !== undefined;
+  }
+
   shortChannelId(edge: number): bigint {
     return edge < this.graphEdges ? (this.arrays.shortChannelId[edge >> 1] ?? 0n) : this.extra(edge).shortChannelId;
   }
@@ -213,29 +233,38 @@ export class SearchGraph {
     if (c !== undefined) this.workspace.markEdge(2 * c + direction, EDGE_EXCLUDED);
   }
 
+  #setInboundFee(edge: ChannelDirection, fee: InboundFee): void {
+    this.#newInboundFees.set(directionKeyOf(edge), fee);
+    const c = this.graph.channelIndex(edge.shortChannelId);
+    if (c !== undefined) this.inboundFees.set(2 * c + edge.direction, this.toOf(2 * c + edge.direction), fee);
+  }
+
   #addLocal(
     self: NodeId,
-    { shortChannelId, peer, htlcMinimumMsat, htlcMaximumMsat, spendableMsat, online }: LocalChannel,
+    { shortChannelId, peer, htlcMinimumMsat, htlcMaximumMsat, spendableMsat, online, inboundFee }: LocalChannel,
   ): void {
     const edge = { shortChannelId, direction: directionOf(self, peer) };
-    this.#push({
-      id: this.#extras.nextId,
-      from: this.source,
-      to: this.#resolve(peer),
-      shortChannelId,
-      direction: edge.direction,
-      isLocal: true,
-      htlcMinimum: clampMsat(htlcMinimumMsat),
-      htlcMaximum: clampMsat(htlcMaximumMsat),
-      capacity: clampMsat(spendableMsat),
-      isCapped: false,
-      feeBase: 0,
-      feePpm: 0,
-      cltvExpiryDelta: 0,
-      disabled: !online,
-      excluded: this.#excluded.has(edge),
-      estimate: CERTAIN,
-    });
+    this.#push(
+      {
+        id: this.#extras.nextId,
+        from: this.source,
+        to: this.#resolve(peer),
+        shortChannelId,
+        direction: edge.direction,
+        isLocal: true,
+        htlcMinimum: clampMsat(htlcMinimumMsat),
+        htlcMaximum: clampMsat(htlcMaximumMsat),
+        capacity: clampMsat(spendableMsat),
+        isCapped: false,
+        feeBase: 0,
+        feePpm: 0,
+        cltvExpiryDelta: 0,
+        disabled: !online,
+        excluded: this.#excluded.has(edge),
+        estimate: CERTAIN,
+      },
+      inboundFee,
+    );
   }
 
   #addEdge({ shortChannelId, direction, from, to, policy, capacity, estimate }: RequestEdge): void {
@@ -260,6 +289,10 @@ export class SearchGraph {
       excluded: this.#excluded.has(edge),
       estimate: estimate ?? penalized(this.#liquidity.estimate(this.#liquidity.boundsOf(edge), capacity), maybeSpliced),
     });
+    const c = this.graph.channelIndex(shortChannelId);
+    const [id, twin] = [this.#extras.nextId - 1, 2 * (c ?? 0) + direction];
+    // The id in a route hint may be an alias that equals the id of an unrelated channel.
+    if (c !== undefined && this.toOf(twin) === this.toOf(id)) this.inboundFees.link(id, twin);
   }
 
   #reserve(edge: ChannelDirection, amount: number): void {
@@ -269,8 +302,11 @@ export class SearchGraph {
     for (const id of ids) this.#reserved.set(id, (this.#reserved.get(id) ?? 0) + amount);
   }
 
-  #push(edge: ExtraEdge): void {
+  #push(edge: ExtraEdge, inboundFee?: InboundFee): void {
     this.#extras.add(edge);
+    const newer = this.#newInboundFees.size === 0 ? undefined : this.#newInboundFees.get(directionKeyOf(edge));
+    const fee = newer ?? inboundFee;
+    if (fee !== undefined) this.inboundFees.set(edge.id, edge.to, fee);
     this.workspace.markNode(edge.to, NODE_HAS_EXTRA);
     this.workspace.markNode(edge.from, NODE_HAS_EXTRA);
   }

@@ -32,6 +32,7 @@ export interface Finding {
 
 /** Learning from an attempt reads the graph and changes the liquidity estimates. */
 export interface LearningContext {
+  readonly self: NodeId;
   readonly graph: ChannelGraph;
   readonly liquidity: MissionControl;
   readonly chainHash: Uint8Array;

@@ -4,12 +4,12 @@ import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { edgeOfPath, pathOfEdge } from '../blinded/blinded-tail.ts';
 import { isInBlindedPath } from '../blinded/path-failure.ts';
 import { directionOf, type ChannelDirection } from '../graph/channel.ts';
-import { readVerifiedUpdate } from '../graph/verified-update.ts';
 import { htlcsOf } from '../hop-payloads.ts';
 import type { ExcludedDirection, Exclusions, PolicyOverride, RouteRequest } from '../route-request.ts';
 import { ends, FindingRecorder, type Finding, type LearningContext, type RouteEdge } from './findings.ts';
 import type { FailureDetails } from './mission-control.ts';
 import { heightAhead } from './payee-height.ts';
+import { readRefusal } from './policy-failure.ts';
 
 /** The attempt to send one HTLC along a route had one of these outcomes. */
 export type AttemptOutcome = {
@@ -217,10 +217,15 @@ function fromForwarder(
     return { retry: true, exclude };
   }
   if (POLICY_FAILURES.has(failure.type)) {
-    const policyOverride = freshPolicy(context, node.nodeId, edge, failure, policyOverrides);
-    if (policyOverride !== undefined) return { retry: true, exclude: {}, policyOverride };
-    recorder.failed(edge);
-    return { retry: true, exclude };
+    const before = edgesOf(route)[hopIndex - 1];
+    const direction = directionOf(before?.fromNodeId ?? context.self, node.nodeId);
+    const incoming = { shortChannelId: node.shortChannelId, direction };
+    const cause = readRefusal(context, { hop: node, incoming, outgoing: edge, failure, overrides: policyOverrides });
+    if (typeof cause !== 'string') return { retry: true, exclude: {}, policyOverride: cause };
+    // The liquidity estimates do not cover our own channels.
+    const blamed = cause === 'outgoing' ? edge : before;
+    if (blamed !== undefined) recorder.failed(blamed);
+    return { retry: true, exclude: cause === 'outgoing' ? exclude : { directions: [incoming] } };
   }
   // The peer behind the channel is offline, and no policy in the failure can change that. Nodes that are asked again at
   // once answer the same.
@@ -263,34 +268,6 @@ function fromUnreadable(
 function excludeNode(recorder: FindingRecorder, nodeId: NodeId, details: FailureDetails = {}): Verdict {
   recorder.nodeFailed(nodeId, details);
   return { retry: true, exclude: { nodes: [nodeId] } };
-}
-
-/**
- * Returns the policy that came with the failure, if it is newer than the one that the attempt used and differs in more
- * than its timestamp.
- */
-function freshPolicy(
-  { graph, chainHash }: LearningContext,
-  nodeId: NodeId,
-  edge: RouteEdge,
-  failure: FailureMessage,
-  overrides: readonly PolicyOverride[],
-): PolicyOverride | undefined {
-  if (!('channelUpdate' in failure)) return undefined;
-  const policy = readVerifiedUpdate(failure.channelUpdate, chainHash, nodeId, edge);
-  if (policy === undefined) return undefined;
-  const { shortChannelId, direction } = edge;
-  const used =
-    overrides.findLast((other) => other.shortChannelId === shortChannelId && other.direction === direction)?.policy ??
-    graph.policy(shortChannelId, direction);
-  if (used !== undefined) {
-    if (policy.timestamp <= used.timestamp) return undefined;
-    const isSame = (Object.keys(policy) as (keyof typeof policy)[]).every(
-      (field) => field === 'timestamp' || policy[field] === used[field],
-    );
-    if (isSame) return undefined;
-  }
-  return { shortChannelId, direction, policy };
 }
 
 /**

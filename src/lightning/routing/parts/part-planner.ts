@@ -124,6 +124,7 @@ export class PartPlanner {
       const shortest = workspace.distances.cost.runFromBothEnds(this.#graph, {
         amount: this.#unit,
         maxAmount,
+        ceiling: this.#unit,
         prices,
         target: payee,
         ...(this.#blockPrice > 0

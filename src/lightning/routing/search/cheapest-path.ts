@@ -1,9 +1,10 @@
+import { NODE_DISCOUNTS } from '../graph/inbound-fees.ts';
 import type { SearchGraph } from '../graph/search-graph.ts';
 import { FEES_ALONE, type Prices } from '../weights.ts';
 import type { DistanceRequest, DistanceSearch } from './distance-search.ts';
-import { ExactSearch, type LowerBounds } from './exact-search.ts';
+import { ExactSearch, MAX_TRACKED, type LowerBounds } from './exact-search.ts';
 import type { ParetoLabels } from './pareto-labels.ts';
-import { costOf, isWithin, pricePath, refusingEdge, type PricedPath, type WalkedPath } from './path.ts';
+import { costOf, hasLoop, isWithin, pricePath, refusingEdge, type PricedPath, type WalkedPath } from './path.ts';
 import type { BrokenLimits, SearchLimits, SearchStart } from './search-limits.ts';
 import { findSurcharge } from './surcharge.ts';
 
@@ -35,9 +36,29 @@ export function findCheapestPath(graph: SearchGraph, limits: SearchLimits, start
   const known = carryingPath(graph, limits, request, start, shortest.edges);
   if (known === undefined) return searchPastTightChannels(graph, limits, request, start);
   if (!isWithin(known.walked, limits)) return searchWithinLimits(graph, limits, start, known.walked);
+  return improvedPath(graph, limits, start, request, known, shortest.length);
+}
+
+/** Returns the cheapest path, given one within the limits and the length of the last search for `request`. */
+function improvedPath(
+  graph: SearchGraph,
+  limits: SearchLimits,
+  start: SearchStart,
+  request: DistanceRequest,
+  known: PricedPath,
+  length: number,
+): PathResult {
+  const { cost } = graph.workspace.distances;
   // All costs are integers, so paths whose costs differ by less than 1 cost the same.
   const spent = costOf(start, limits);
-  if (known.cost - spent - shortest.length < 1) return known;
+  if (known.cost - spent - length < 1) return known;
+  if (request.ceiling === undefined && isLoose(graph, limits, known)) {
+    const closer = { ceiling: limits.amount + known.cost, ...request };
+    const shortest = cost.runFromBothEnds(graph, closer);
+    const other = shortest && pricePath(graph, limits, shortest.edges, start);
+    const best = other !== undefined && other.cost < known.cost && isWithin(other.walked, limits) ? other : known;
+    return improvedPath(graph, limits, start, closer, best, shortest?.length ?? 0);
+  }
   cost.widen(graph, request, known.cost - spent - 1);
   // Most often the limits do not matter. Then a node needs fewer labels.
   const bounds: LowerBounds = { kind: 'cost', cost, knownCost: known.cost };
@@ -48,6 +69,16 @@ export function findCheapestPath(graph: SearchGraph, limits: SearchLimits, start
     ? path
     : orElse(searchExactly(graph, limits, start, { ...bounds, isLimited: true }), known);
 }
+
+/**
+ * Discounts count as on the largest amount that the fee limit allows, but a path that beats the known one may carry far
+ * less. Then another search with closer bounds takes less time than to widen the loose ones.
+ */
+const isLoose = (graph: SearchGraph, { amount, maxAmount }: SearchLimits, { cost, edges }: PricedPath): boolean =>
+  maxAmount > LOOSE * (amount + cost) &&
+  edges.some((edge) => ((graph.nodeMask[graph.toOf(edge)] as number) & NODE_DISCOUNTS) !== 0);
+
+const LOOSE = 1.02;
 
 const orElse = (path: PathResult, known: PathResult): PathResult => (path.edges === undefined ? known : path);
 
@@ -85,7 +116,7 @@ function carryingPath(
 /**
  * Finds a path where detours do not help, because very many channels are too small for the fees: many take a round
  * amount at most. The exact search then goes by cost alone, and by fees alone if that is too much for it. By fees alone
- * a node needs only one label. So a path is found wherever one carries the amount within the fee limit.
+ * a node without discounts needs only one label. So a path is found wherever one carries the amount within the fee limit.
  */
 function searchPastTightChannels(
   graph: SearchGraph,
@@ -139,9 +170,9 @@ function searchWithinLimits(
     blocks: distancesBy('blocks'),
     hops: distancesBy('hops'),
   };
-  const paths = Object.values(bounds).flatMap(
-    (distances) => pricePath(graph, limits, distances.pathTo(graph, start.node), start) ?? [],
-  );
+  const paths = Object.values(bounds)
+    .map((distances) => distances.pathTo(start.node))
+    .flatMap((edges) => (hasLoop(graph, edges) ? [] : (pricePath(graph, limits, edges, start) ?? [])));
   const [best] = paths.filter(({ walked }) => isWithin(walked, limits)).sort((a, b) => a.cost - b.cost);
   const path = searchExactly(graph, limits, start, {
     kind: 'limits',
@@ -164,9 +195,27 @@ function searchWithinLimits(
   }
 }
 
+/** The exact search is repeated at most this many times to rule out loops, with this many labels in all. */
+const REPEATS = 8;
+const REPEAT_LABELS = 20_000;
+
 function searchExactly(graph: SearchGraph, limits: SearchLimits, start: SearchStart, bounds: LowerBounds): PathResult {
-  const { labels, best, exhausted, broken } = new ExactSearch(graph, limits, bounds).run(start);
-  return best === -1 ? (exhausted ? { exhausted } : { broken }) : { edges: edgesOf(labels, best) };
+  const tracked: number[] = [];
+  let [maxLabels, knownCost] = [limits.maxLabels, bounds.knownCost];
+  let edges: number[] | undefined;
+  for (let repeats = 0; repeats <= REPEATS && tracked.length <= MAX_TRACKED; repeats++) {
+    const search = new ExactSearch(graph, { ...limits, maxLabels }, { ...bounds, knownCost }, tracked);
+    const { labels, best, exhausted, broken, toTrack } = search.run(start);
+    if (best !== -1) {
+      edges = edgesOf(labels, best);
+      knownCost = costOf({ amount: labels.amount[best] as number, risk: labels.risk[best] as number }, limits);
+    }
+    if (exhausted) break;
+    if (toTrack.length === 0) return edges === undefined ? { broken } : { edges };
+    tracked.push(...toTrack);
+    maxLabels = repeats === 0 ? Math.min(maxLabels, REPEAT_LABELS) : maxLabels - labels.count;
+  }
+  return edges === undefined ? { exhausted: true } : { edges };
 }
 
 /** Returns the edges from a label to where the search began. */

@@ -11,9 +11,18 @@ import {
   OTHER,
 } from '../graph/adjacency-lists.ts';
 import type { ExtraEdge } from '../graph/extra-edges.ts';
-import { EDGE_LOADED, NODE_EXCLUDED, NODE_FAILED, NODE_HAS_EXTRA, type SearchGraph } from '../graph/search-graph.ts';
+import { NODE_DISCOUNTS, NODE_INBOUND_FEES } from '../graph/inbound-fees.ts';
+import {
+  EDGE_LOADED,
+  NODE_EXCLUDED,
+  NODE_FAILED,
+  NODE_HAS_EXTRA,
+  NODE_INTRODUCES,
+  type SearchGraph,
+} from '../graph/search-graph.ts';
 import { forwardingFeeMsat } from '../msat.ts';
 import { isHopeless, type Prices } from '../weights.ts';
+import { Arrivals, openFee } from './arrivals.ts';
 import { MinHeap } from './min-heap.ts';
 
 /**
@@ -39,6 +48,9 @@ export interface Metric {
   readonly amount: number;
   /** An edge with a larger minimum cannot be used: the amount paid on top would break the fee limit. */
   readonly maxAmount: number;
+  /** Inbound discounts count as on an HTLC of this amount. The default, `maxAmount`, makes distances lower bounds. */
+  readonly ceiling?: number;
+  readonly ignoresDiscounts?: boolean;
   readonly prices: Prices;
   /** Only the measure `surcharged` needs this. */
   readonly surcharge?: Surcharge;
@@ -56,30 +68,53 @@ export interface Horizon {
 }
 
 /**
- * The caller runs Dijkstra's algorithm step by step: `next` picks the nearest node, and `expand` looks at its edges.
- * This class keeps the distances and the queue.
+ * The caller runs Dijkstra's algorithm step by step: `next` picks the nearest state, and `expand` looks at the edges of
+ * its node. This class keeps the distances and the queue.
+ *
+ * Most nodes have one state, whose number is the node's. A node that gives inbound discounts has one state for each of
+ * its `Arrivals` instead, numbered from the length of `distance` on.
  */
 export class Dijkstra {
-  readonly #direction: SearchDirection;
-  /** By node: Infinity if it was not reached. */
+  readonly #isForward: boolean;
+  /** By node: Infinity if it was not reached. For a node with arrivals: no arrival at this distance or more is of use. */
   distance = new Float64Array(0);
-  /** By node: the edge by which it was reached. */
-  via = new Int32Array(0);
+  /** By node: the edge by which it was reached, and the state from which. */
+  #via = new Int32Array(0);
+  #parent = new Int32Array(0);
+  readonly #arrivals = new Arrivals();
   readonly #heap = new MinHeap();
-  /** All nodes nearer than this are reached, and their distances are final. */
+  #origin = 0;
+  #goal = 0;
+  /** A msat of fee adds this to a distance. */
+  #feeWeight = 0;
+  /** Nodes with this mark have arrivals. It is 0 if discounts do not count. */
+  #discounts = 0;
+  /** `#feeOver` leaves this open at the node that the search reaches. */
+  #open = 0;
+  /** All states nearer than this are reached, and their distances are final. */
   radius = 0;
 
   constructor(direction: SearchDirection) {
-    this.#direction = direction;
+    this.#isForward = direction === 'forward';
   }
 
-  reset(nodeSlots: number): void {
+  /** Begins a search from `origin`. The caller expands that node first. */
+  reset({ nodeSlots }: SearchGraph, metric: Metric, origin: number, goal: number): void {
+    const { measure, surcharge, ignoresDiscounts = false } = metric;
     if (this.distance.length < nodeSlots) {
       this.distance = new Float64Array(nodeSlots);
-      this.via = new Int32Array(nodeSlots);
+      this.#via = new Int32Array(nodeSlots);
+      this.#parent = new Int32Array(nodeSlots);
     }
     this.distance.fill(Infinity, 0, nodeSlots);
+    this.distance[origin] = measure === 'bottleneck' ? -Infinity : 0;
     this.#heap.clear();
+    this.#origin = origin;
+    this.#goal = goal;
+    const hasFees = measure === 'cost' || measure === 'surcharged' || measure === 'fee';
+    this.#feeWeight = hasFees ? 1 + (surcharge?.ofFee ?? 0) : 0;
+    this.#discounts = hasFees && !ignoresDiscounts ? NODE_DISCOUNTS : 0;
+    this.#arrivals.begin(nodeSlots, this.#feeWeight);
     this.radius = 0;
   }
 
@@ -87,45 +122,86 @@ export class Dijkstra {
     return this.#heap.size;
   }
 
-  /** Returns the least distance that the node can have. */
-  lowerBound(node: number): number {
+  nodeOf(state: number): number {
+    const arrival = state - this.distance.length;
+    return arrival < 0 ? state : (this.#arrivals.node[arrival] as number);
+  }
+
+  keyOf(state: number): number {
+    const arrival = state - this.distance.length;
+    return (arrival < 0 ? this.distance[state] : this.#arrivals.key[arrival]) as number;
+  }
+
+  /** See `Arrivals.open`. */
+  openOf(state: number): number {
+    const arrival = state - this.distance.length;
+    return arrival < 0 ? 0 : (this.#arrivals.open[arrival] as number);
+  }
+
+  /** Returns the node's state that is nearest on a path that leaves `open` open on the node's other side. */
+  stateAt(node: number, open: number): number {
+    const arrival = this.#arrivals.best(node, open);
+    return arrival === -1 ? node : this.distance.length + arrival;
+  }
+
+  /** Returns the distance of `stateAt`, with the open part of the node's fee. */
+  distanceAt(node: number, open: number): number {
     const distance = this.distance[node] as number;
+    if (distance === Infinity || this.#arrivals.firstOf[node] === -1) return distance;
+    return this.#arrivals.lengthWith(this.#arrivals.best(node, open), open);
+  }
+
+  /** Returns the least `distanceAt` that the node can have. */
+  lowerBound(node: number, open: number): number {
+    const distance = this.distanceAt(node, open);
     return distance < this.radius ? distance : this.radius;
   }
 
-  improve(node: number, distance: number, edge: number): void {
-    if (distance >= (this.distance[node] as number)) return;
-    this.distance[node] = distance;
-    this.via[node] = edge;
-    this.#heap.push(distance, node);
+  /** Returns the edges from a state back to the origin. */
+  edgesFrom(state: number): number[] {
+    const edges: number[] = [];
+    for (let at = state; at !== this.#origin;) {
+      const arrival = at - this.distance.length;
+      edges.push((arrival < 0 ? this.#via[at] : this.#arrivals.edge[arrival]) as number);
+      at = (arrival < 0 ? this.#parent[at] : this.#arrivals.parent[arrival]) as number;
+    }
+    return edges;
   }
 
-  /** Returns the nearest node that was not looked at, or -1 if all were. */
+  /** Returns the nearest state that was not looked at, or -1 if all were. */
   next(): number {
-    for (let node = this.#heap.pop(); node !== -1; node = this.#heap.pop()) {
-      if (this.#heap.poppedKey > (this.distance[node] as number)) continue;
-      this.radius = this.#heap.poppedKey;
-      return node;
+    const { distance } = this;
+    for (let state = this.#heap.pop(); state !== -1; state = this.#heap.pop()) {
+      const key = this.#heap.poppedKey;
+      if (
+        state < distance.length
+          ? key > (distance[state] as number)
+          : this.#arrivals.dominated[state - distance.length] === 1
+      )
+        continue;
+      this.radius = key;
+      return state;
     }
     this.radius = Infinity;
     return -1;
   }
 
-  /** Looks at every edge of a node. */
-  expand(graph: SearchGraph, metric: Metric, node: number, goal: number, horizon: Horizon): void {
+  /** Looks at every edge of a state's node. */
+  expand(graph: SearchGraph, metric: Metric, state: number, horizon: Horizon): void {
     const { nodeMask, graphNodes, arrays } = graph;
+    const node = this.nodeOf(state);
     const mask = nodeMask[node] as number;
-    if (this.#direction === 'forward') {
+    if (this.#isForward) {
       if ((mask & NODE_EXCLUDED) !== 0) return;
       // BOLT 7: no payment is routed through a node with unknown even features.
       if (node < graphNodes && arrays.nodeUsable[node] === 0) return;
     }
-    if (node < graphNodes && node !== graph.source) this.#expandGraph(graph, metric, node, goal, horizon);
-    if ((mask & NODE_HAS_EXTRA) !== 0) this.#expandExtra(graph, metric, node);
+    if (node < graphNodes && node !== graph.source) this.#expandGraph(graph, metric, state, horizon);
+    if ((mask & NODE_HAS_EXTRA) !== 0) this.#expandExtra(graph, metric, state);
   }
 
   /** This is the inner loop of all routing: it looks at some ten thousand edges in a search. */
-  #expandGraph(graph: SearchGraph, metric: Metric, node: number, goal: number, horizon: Horizon): void {
+  #expandGraph(graph: SearchGraph, metric: Metric, state: number, horizon: Horizon): void {
     const { measure, amount, maxAmount, prices, surcharge } = metric;
     const {
       adjacency,
@@ -135,12 +211,15 @@ export class Dijkstra {
       nodeMask,
       arrays: { nodeUsable },
     } = graph;
-    const isForward = this.#direction === 'forward';
+    const isForward = this.#isForward;
     const { edges, begin, count, only } = isForward ? adjacency.outOf : adjacency.into;
     const { knownAt } = adjacency;
-    const { distance, via } = this;
-    const heap = this.#heap;
-    const key = distance[node] as number;
+    const { distance } = this;
+    const goal = this.#goal;
+    const discounts = this.#discounts;
+    const node = this.nodeOf(state);
+    const key = this.keyOf(state);
+    const ownMask = nodeMask[node] as number;
     const ownProbability = isForward ? graph.nodeProbability(node) : 1;
     const isPriced = measure === 'cost' || measure === 'surcharged';
     const from = (begin[node] as number) * EDGE_FIELDS;
@@ -172,12 +251,13 @@ export class Dijkstra {
         reached = Math.max(key, -Math.min(most, (edges[at + CAPACITY] as number) - load));
       else if (measure === 'blocks') reached += edges[at + CLTV] as number;
       else {
-        const fee = forwardingFeeMsat(sent, edges[at + FEE_BASE] as number, edges[at + FEE_PPM] as number);
+        let fee = forwardingFeeMsat(sent, edges[at + FEE_BASE] as number, edges[at + FEE_PPM] as number);
+        if (((ownMask | mask) & NODE_INBOUND_FEES) !== 0) fee = this.#feeOver(graph, metric, state, edge, other, fee);
         reached += fee;
         if (isPriced && reached < before) {
           const blocks = edges[at + CLTV] as number;
           if (surcharge !== undefined) reached += fee * surcharge.ofFee + blocks * surcharge.ofBlock + surcharge.ofHop;
-          reached += prices.ofLock(sent + fee, blocks);
+          reached += prices.ofLock(sent, blocks);
           const probability = isForward
             ? ownProbability
             : (mask & NODE_FAILED) === 0
@@ -199,40 +279,87 @@ export class Dijkstra {
       }
       if (reached >= before || reached > horizon.maxDistance) continue;
       if (reached + horizon.lowerBound(other) > horizon.maxDistance) continue;
-      distance[other] = reached;
-      via[other] = edge;
-      heap.push(reached, other);
+      if ((mask & discounts) !== 0 && other !== goal) this.#arrive(graph, metric, other, reached, edge, state);
+      else this.#reach(other, reached, edge, state);
     }
   }
 
-  #expandExtra(graph: SearchGraph, metric: Metric, node: number): void {
-    const isForward = this.#direction === 'forward';
-    const key = this.distance[node] as number;
+  #expandExtra(graph: SearchGraph, metric: Metric, state: number): void {
+    const isForward = this.#isForward;
+    const node = this.nodeOf(state);
+    const key = this.keyOf(state);
     for (const edge of isForward ? graph.extraOutOf(node) : graph.extraInto(node)) {
       const other = isForward ? edge.to : edge.from;
-      if ((this.distance[other] as number) <= key || !carries(graph, edge, metric)) continue;
+      const before = this.distance[other] as number;
+      if (before <= key || !carries(graph, edge, metric)) continue;
       if (!isForward && !edge.isLocal && !graph.mayForward(edge.from)) continue;
-      const length = lengthOf(graph, edge, metric);
-      this.improve(other, metric.measure === 'bottleneck' ? Math.max(key, length) : key + length, edge.id);
+      const outbound = forwardingFeeMsat(Math.max(metric.amount, edge.htlcMinimum), edge.feeBase, edge.feePpm);
+      const length = lengthOf(graph, edge, metric, this.#feeOver(graph, metric, state, edge.id, other, outbound));
+      const reached = metric.measure === 'bottleneck' ? Math.max(key, length) : key + length;
+      if (reached >= before) continue;
+      if (this.#hasArrivals(graph, other)) this.#arrive(graph, metric, other, reached, edge.id, state);
+      else this.#reach(other, reached, edge.id, state);
     }
+  }
+
+  /**
+   * Returns the fees that become certain as the search goes from a state over an edge to the node `other`, and sets
+   * `#open`. `outbound` is the fee in the edge's own policy.
+   */
+  #feeOver(graph: SearchGraph, metric: Metric, state: number, edge: number, other: number, outbound: number): number {
+    this.#open = 0;
+    if (graph.isBlinded(edge)) return outbound;
+    const { amount, maxAmount, ceiling = maxAmount } = metric;
+    const { inboundFees, nodeMask } = graph;
+    const maskAtEnd = nodeMask[this.#isForward ? other : this.nodeOf(state)] as number;
+    const inbound = (maskAtEnd & NODE_INBOUND_FEES) === 0 ? 0 : inboundFees.least(edge, amount, ceiling);
+    // The path may go on into a blinded path, where no surcharge is paid.
+    const added = (maskAtEnd & NODE_INTRODUCES) === 0 ? Math.max(inbound, 0) : 0;
+    const discount = Math.min(inbound, 0);
+    if (this.#isForward) {
+      this.#open = discount;
+      return added + openFee(this.openOf(state), outbound);
+    }
+    if (this.#hasArrivals(graph, other)) this.#open = Math.min(outbound, inboundFees.mostDiscount(other, ceiling));
+    return added + openFee(this.openOf(state), discount) + (outbound - this.#open);
+  }
+
+  #reach(node: number, key: number, edge: number, parent: number): void {
+    this.distance[node] = key;
+    this.#via[node] = edge;
+    this.#parent[node] = parent;
+    this.#heap.push(key, node);
+  }
+
+  #arrive(graph: SearchGraph, metric: Metric, node: number, key: number, edge: number, parent: number): void {
+    const open = this.#open;
+    const arrival = this.#arrivals.add(node, key, open, edge, parent);
+    if (arrival === -1) return;
+    this.#heap.push(key, this.distance.length + arrival);
+    const leastOpen = this.#isForward ? -graph.inboundFees.mostDiscount(node, metric.ceiling ?? metric.maxAmount) : 0;
+    this.distance[node] = Math.min(this.distance[node] as number, key + this.#feeWeight * (open - leastOpen));
+  }
+
+  #hasArrivals({ nodeMask }: SearchGraph, node: number): boolean {
+    return ((nodeMask[node] as number) & this.#discounts) !== 0 && node !== this.#goal;
   }
 }
 
-function lengthOf(graph: SearchGraph, edge: ExtraEdge, { measure, amount, prices, surcharge }: Metric): number {
-  const { id, from, isLocal, htlcMinimum, htlcMaximum, capacity, cltvExpiryDelta, feeBase, feePpm, estimate } = edge;
+function lengthOf(graph: SearchGraph, edge: ExtraEdge, metric: Metric, fee: number): number {
+  const { measure, amount, prices, surcharge } = metric;
+  const { id, from, isLocal, htlcMinimum, htlcMaximum, capacity, cltvExpiryDelta, estimate } = edge;
   if (measure === 'bottleneck') return -Math.min(htlcMaximum, capacity - graph.loadOf(id));
   if (measure === 'hops') return 1;
   if (measure === 'blocks') return cltvExpiryDelta;
-  // Our own channel has no fee and no delta, and its balance is known.
-  if (isLocal) return surcharge?.ofHop ?? 0;
-  const sent = Math.max(amount, htlcMinimum);
-  const fee = forwardingFeeMsat(sent, feeBase, feePpm);
   if (measure === 'fee') return fee;
-  const { lower, upper, works } = estimate;
   const extra =
     surcharge === undefined ? 0 : fee * surcharge.ofFee + cltvExpiryDelta * surcharge.ofBlock + surcharge.ofHop;
+  // Our own channel has no delta, and its balance is known.
+  if (isLocal) return fee + extra;
+  const sent = Math.max(amount, htlcMinimum);
+  const { lower, upper, works } = estimate;
   const risk = prices.ofRisk(lower, upper, sent, works * graph.nodeProbability(from));
-  return fee + extra + prices.ofLock(sent + fee, cltvExpiryDelta) + risk;
+  return fee + extra + prices.ofLock(sent, cltvExpiryDelta) + risk;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { SearchGraph } from '../graph/search-graph.ts';
 import { Dijkstra, type Horizon, type Metric } from './dijkstra.ts';
+import { hasLoop } from './path.ts';
 
 export interface DistanceRequest extends Metric {
   /** The search looks for this node: the payee, or a node from which the rest of the path is settled. */
@@ -16,24 +17,29 @@ export interface DistanceRequest extends Metric {
  * Every edge carries what the target is to receive, without fees. What a node forwards is never less, and no price
  * falls when the amount rises. So the distances are lower bounds, and close ones, since fees are small. (An edge with a
  * larger minimum is taken to carry that minimum.) They show the exact search, which runs backwards, where not to look.
+ *
+ * An inbound discount is the one price that falls when the amount rises. It counts as on the largest amount that the fee
+ * limit allows.
  */
 export class DistanceSearch {
   readonly #forward = new Dijkstra('forward');
   readonly #backward = new Dijkstra('backward');
   /** `runFromBothEnds` has left nothing out up to this distance. */
   #widest = 0;
+  /** This search finds a path without a loop, and leaves our own distances intact. */
+  #withoutDiscounts: DistanceSearch | undefined;
 
   /** Searches from us until the target is reached, or everywhere. Returns false if no path leads to the target. */
   runForward(graph: SearchGraph, request: DistanceRequest): boolean {
     const { target, everywhere = false } = request;
-    const forward = this.#begin(graph, request.measure === 'bottleneck' ? -Infinity : 0);
+    const forward = this.#begin(graph, request);
     const horizon: Horizon = { maxDistance: Infinity, lowerBound: nothing };
     const { distance } = forward;
-    forward.expand(graph, request, graph.source, target, horizon);
-    for (let node = forward.next(); node !== -1; node = forward.next()) {
+    forward.expand(graph, request, graph.source, horizon);
+    for (let state = forward.next(); state !== -1; state = forward.next()) {
       if (!everywhere) horizon.maxDistance = distance[target] as number;
-      if (!everywhere && (distance[node] as number) >= horizon.maxDistance) break;
-      if (node !== target) forward.expand(graph, request, node, target, horizon);
+      if (!everywhere && forward.keyOf(state) >= horizon.maxDistance) break;
+      if (state !== target) forward.expand(graph, request, state, horizon);
     }
     const isReached = distance[target] !== Infinity;
     if (!isReached) forward.radius = Infinity;
@@ -44,28 +50,32 @@ export class DistanceSearch {
    * Finds only the shortest path to the target, or undefined if there is no path. It searches from both ends at once,
    * and always goes on where fewer nodes wait to be looked at. That takes a fraction of the time. Call `widen` before
    * you ask for distances.
+   *
+   * If the shortest way loops to collect a discount, `length` is that way's, and `edges` are the shortest path without
+   * discounts.
    */
   runFromBothEnds(
     graph: SearchGraph,
     request: DistanceRequest,
   ): { readonly edges: readonly number[]; readonly length: number } | undefined {
     const { target, within = Infinity } = request;
-    const forward = this.#begin(graph, 0);
-    const backward = this.#backward;
-    backward.reset(graph.nodeSlots);
-    backward.distance[target] = 0;
     const { source } = graph;
+    const forward = this.#begin(graph, request);
+    const backward = this.#backward;
+    backward.reset(graph, request, target, source);
     let shortest = within;
-    let meeting = -1;
+    let meeting = undefined as readonly [forward: number, backward: number] | undefined;
     const horizon: Horizon = { maxDistance: within, lowerBound: nothing };
-    const advance = (own: Dijkstra, other: Dijkstra, node: number, goal: number): void => {
-      const length = (own.distance[node] as number) + (other.distance[node] as number);
+    const advance = (own: Dijkstra, other: Dijkstra, state: number, goal: number): void => {
+      const node = own.nodeOf(state);
+      const length = own.keyOf(state) + other.distanceAt(node, own.openOf(state));
       if (length < shortest) {
         shortest = length;
-        meeting = node;
+        const met = other.stateAt(node, own.openOf(state));
+        meeting = own === forward ? [state, met] : [met, state];
         horizon.maxDistance = widened(length);
       }
-      if (node !== goal) own.expand(graph, request, node, goal, horizon);
+      if (node !== goal) own.expand(graph, request, state, horizon);
     };
     advance(forward, backward, source, target);
     advance(backward, forward, target, source);
@@ -73,13 +83,17 @@ export class DistanceSearch {
     while (forward.radius + backward.radius < shortest) {
       const isForward = forward.size <= backward.size;
       const own = isForward ? forward : backward;
-      const node = own.next();
-      if (node === -1) break;
-      advance(own, isForward ? backward : forward, node, isForward ? target : source);
+      const state = own.next();
+      if (state === -1) break;
+      advance(own, isForward ? backward : forward, state, isForward ? target : source);
     }
-    if (meeting === -1) return undefined;
+    if (meeting === undefined) return undefined;
     this.#widest = widened(shortest);
-    return { edges: [...this.pathTo(graph, meeting), ...this.#pathFrom(graph, meeting, target)], length: shortest };
+    const edges = [...forward.edgesFrom(meeting[0]).reverse(), ...backward.edgesFrom(meeting[1])];
+    if (request.ignoresDiscounts === true || !hasLoop(graph, edges)) return { edges, length: shortest };
+    this.#withoutDiscounts ??= new DistanceSearch();
+    const simple = this.#withoutDiscounts.runFromBothEnds(graph, { ...request, ignoresDiscounts: true });
+    return simple && { edges: simple.edges, length: shortest };
   }
 
   /**
@@ -89,49 +103,47 @@ export class DistanceSearch {
   widen(graph: SearchGraph, request: DistanceRequest, longest: number): void {
     const forward = this.#forward;
     const backward = this.#backward;
-    const horizon: Horizon = { maxDistance: longest, lowerBound: (node) => backward.lowerBound(node) };
-    if (longest > this.#widest) this.#begin(graph, 0).expand(graph, request, graph.source, request.target, horizon);
-    const { distance } = forward;
-    for (let node = forward.next(); node !== -1; node = forward.next()) {
-      const key = distance[node] as number;
+    const horizon: Horizon = { maxDistance: longest, lowerBound: (node) => backward.lowerBound(node, -Infinity) };
+    if (longest > this.#widest) this.#begin(graph, request).expand(graph, request, graph.source, horizon);
+    else this.#growBoth(graph, request, longest);
+    for (let state = forward.next(); state !== -1; state = forward.next()) {
+      const key = forward.keyOf(state);
       if (key > longest) break;
-      if (node !== request.target && key + backward.lowerBound(node) <= longest) {
-        forward.expand(graph, request, node, request.target, horizon);
-      }
+      if (
+        state !== request.target &&
+        key + backward.lowerBound(forward.nodeOf(state), forward.openOf(state)) <= longest
+      )
+        forward.expand(graph, request, state, horizon);
     }
     forward.radius = Infinity;
   }
 
-  /** Returns the least distance that the node can have. */
-  lowerBound(node: number): number {
-    return this.#forward.lowerBound(node);
+  /** Returns the least distance that the node can have. It includes the outbound fee `open`, less the node's discount. */
+  lowerBound(node: number, open = 0): number {
+    return this.#forward.lowerBound(node, open);
   }
 
-  /** Returns the edges of the path that was found, from us to the node. */
-  pathTo(graph: SearchGraph, node: number): number[] {
-    const edges: number[] = [];
-    for (let at = node; at !== graph.source;) {
-      const edge = this.#forward.via[at] as number;
-      edges.push(edge);
-      at = graph.fromOf(edge);
-    }
-    return edges.reverse();
+  /** Returns the edges of the way that was found, from us to the target. It may have a loop. */
+  pathTo(target: number): number[] {
+    return this.#forward.edgesFrom(target).reverse();
   }
 
-  #pathFrom(graph: SearchGraph, node: number, target: number): number[] {
-    const edges: number[] = [];
-    for (let at = node; at !== target;) {
-      const edge = this.#backward.via[at] as number;
-      edges.push(edge);
-      at = graph.toOf(edge);
+  /** Goes on from both ends until no path up to `longest` is left between the two. */
+  #growBoth(graph: SearchGraph, request: DistanceRequest, longest: number): void {
+    const forward = this.#forward;
+    const backward = this.#backward;
+    const horizon: Horizon = { maxDistance: longest, lowerBound: nothing };
+    while (forward.radius + backward.radius <= longest) {
+      const own = forward.size <= backward.size ? forward : backward;
+      const state = own.next();
+      if (state !== -1 && state !== (own === forward ? request.target : graph.source))
+        own.expand(graph, request, state, horizon);
     }
-    return edges;
   }
 
   /** No path leads through our own node: our channels are extra edges, with what they can really send. */
-  #begin(graph: SearchGraph, distance: number): Dijkstra {
-    this.#forward.reset(graph.nodeSlots);
-    this.#forward.distance[graph.source] = distance;
+  #begin(graph: SearchGraph, request: DistanceRequest): Dijkstra {
+    this.#forward.reset(graph, request, graph.source, request.target);
     return this.#forward;
   }
 }

@@ -1,12 +1,13 @@
 import { CAPACITY, CLTV, EDGE, EDGE_FIELDS, FEE_BASE, FEE_PPM, LEAST, MOST, OTHER } from '../graph/adjacency-lists.ts';
+import { NODE_DISCOUNTS } from '../graph/inbound-fees.ts';
 import { NODE_HAS_EXTRA, type SearchGraph } from '../graph/search-graph.ts';
 import { forwardingFeeMsat } from '../msat.ts';
 import type { Surcharge } from './dijkstra.ts';
 import type { DistanceSearch } from './distance-search.ts';
 import type { MinHeap } from './min-heap.ts';
 import type { Dominance, ParetoLabels } from './pareto-labels.ts';
-import { stepOver } from './path.ts';
-import type { BrokenLimits, SearchLimits, SearchStart } from './search-limits.ts';
+import { neededOver, stepOver } from './path.ts';
+import type { BrokenLimits, Need, SearchLimits, SearchStart } from './search-limits.ts';
 
 /** These searches show how far each node is from us at least, by the cost and by each of the limits. */
 export interface LimitBounds {
@@ -34,12 +35,22 @@ export interface SearchOutcome {
   /** True if the search stopped at its bound on labels. */
   readonly exhausted: boolean;
   readonly broken: BrokenLimits;
+  /** A cheaper path may exist, which a search would find that also tracks these nodes. */
+  readonly toTrack: readonly number[];
 }
+
+/** A label has one bit for each tracked node. */
+export const MAX_TRACKED = 31;
 
 /**
  * The exact search runs backwards from the payee. It takes label by label, in the order of what a path through the
  * label costs at least. The first label taken at our own node is the cheapest path. The search looks only at paths that
  * may still be cheaper than a known one. At mainnet's size that leaves some dozens of labels. See `findPath`.
+ *
+ * A path never visits a node twice, although a loop could earn an inbound discount. The label that was refused such a
+ * loop may have displaced one that does not pass the node, and that could have gone on. The outcome then names the node,
+ * and the caller searches again with the node `tracked`: a label that passes it displaces none that does not. (This is
+ * the decremental state-space relaxation of Righini and Salani.)
  */
 export class ExactSearch {
   readonly #graph: SearchGraph;
@@ -53,13 +64,19 @@ export class ExactSearch {
     cltv_limit: new Set<number>(),
     hop_limit: new Set<number>(),
   };
+  readonly #tracked: readonly number[];
+  /** By node: what a path costs at least that was refused for a loop at the node. */
+  readonly #loops = new Map<number, number>();
+  #delivered = 0;
   #best = -1;
   /**
    * A path that costs more is of no interest. Costs are integers, so this is 1 less than the cost of the known path.
    */
   #highestCost: number;
 
-  constructor(graph: SearchGraph, limits: SearchLimits, bounds: LowerBounds) {
+  /** `tracked` has at most `MAX_TRACKED` nodes. */
+  constructor(graph: SearchGraph, limits: SearchLimits, bounds: LowerBounds, tracked: readonly number[]) {
+    this.#tracked = tracked;
     this.#graph = graph;
     this.#limits = limits;
     this.#bounds = bounds;
@@ -71,9 +88,11 @@ export class ExactSearch {
     this.#highestCost = bounds.knownCost - 1;
   }
 
-  run({ node, amount, risk, cltv, hops }: SearchStart): SearchOutcome {
+  run(start: SearchStart): SearchOutcome {
+    const { node, risk, cltv, hops } = start;
+    this.#delivered = start.delivered;
     const labels = this.#labels;
-    this.#heap.push(0, labels.add(node, amount, risk, cltv, hops, -1, -1, this.#dominance));
+    this.#heap.push(0, labels.add(node, start, 0, risk, cltv, hops, -1, -1, this.#dominance));
     let exhausted = false;
     for (let label = this.#heap.pop(); label !== -1; label = this.#heap.pop()) {
       if (label === this.#best) break;
@@ -84,7 +103,9 @@ export class ExactSearch {
       }
       this.#expand(label);
     }
-    return { labels, best: this.#best, exhausted, broken: this.#broken };
+    const bestCost = this.#best === -1 ? Infinity : this.#costOf(this.#best);
+    const toTrack = [...this.#loops].flatMap(([looped, cost]) => (cost < bestCost ? [looped] : []));
+    return { labels, best: this.#best, exhausted, broken: this.#broken, toTrack };
   }
 
   get #dominance(): Dominance {
@@ -93,27 +114,29 @@ export class ExactSearch {
 
   /**
    * Returns what a path through the node costs at least, if the rest of the path, from the node to the payee, costs and
-   * needs this much.
+   * needs this much. Beyond that the node charges `open`, less its discount.
    */
-  #lowerBound(node: number, cost: number, amount: number, cltv: number, hops: number): number {
+  #lowerBound(node: number, cost: number, amount: number, open: number, cltv: number, hops: number): number {
     const bounds = this.#bounds;
-    if (bounds.kind === 'cost') return cost + bounds.cost.lowerBound(node);
-    if (bounds.kind === 'limits') return cost + bounds.limits.cost.lowerBound(node);
+    if (bounds.kind === 'cost') return cost + bounds.cost.lowerBound(node, open);
+    if (bounds.kind === 'limits') return cost + bounds.limits.cost.lowerBound(node, open);
     // A path within the limits costs at least its cost with the surcharge, less the surcharge on all that the limits
     // still allow.
     const { ofFee, ofBlock, ofHop } = bounds.surcharge;
     const { maxAmount, maxCltvDelta, maxHops } = this.#limits;
     const spared = ofFee * (maxAmount - amount) + ofBlock * (maxCltvDelta - cltv) + ofHop * (maxHops - hops);
     // Surcharges are not integers but costs are. What rounding changes is far less than 1.
-    return cost + Math.max(bounds.surcharged.lowerBound(node) - spared - 1, 0);
+    return cost + Math.max(bounds.surcharged.lowerBound(node, open) - spared - 1, 0);
   }
 
   /** Extends the label's path by every edge that leads into its node. */
   #expand(label: number): void {
     const graph = this.#graph;
     const node = this.#labels.node[label] as number;
+    const amount = this.#labels.amount[label] as number;
+    const need: Need = { amount, charged: this.#labels.charged[label] as number, delivered: this.#delivered };
     if (((graph.nodeMask[node] as number) & NODE_HAS_EXTRA) !== 0) {
-      for (const { id, from } of graph.extraInto(node)) this.#extend(label, id, from);
+      for (const { id, from } of graph.extraInto(node)) this.#extend(label, need, id, from);
     }
     if (node >= graph.graphNodes) return;
     const {
@@ -122,7 +145,6 @@ export class ExactSearch {
     } = graph.adjacency;
     const { prices } = this.#limits;
     const cost = this.#costOf(label);
-    const amount = this.#labels.amount[label] as number;
     const cltv = this.#labels.cltv[label] as number;
     const hops = (this.#labels.hops[label] as number) + 1;
     const first = (begin[node] as number) * EDGE_FIELDS;
@@ -133,42 +155,53 @@ export class ExactSearch {
       const from = edges[at + OTHER] as number;
       // Most edges cost too much already by what is read here, which is only a part of their price.
       const sent = Math.max(amount, edges[at + LEAST] as number);
-      const fee =
-        sent - amount + forwardingFeeMsat(sent, edges[at + FEE_BASE] as number, edges[at + FEE_PPM] as number);
+      const outbound = forwardingFeeMsat(sent, edges[at + FEE_BASE] as number, edges[at + FEE_PPM] as number);
+      const open = ((graph.nodeMask[from] as number) & NODE_DISCOUNTS) === 0 ? 0 : outbound;
+      const fee = sent - amount + (outbound - open);
       const risk =
         knownAt[edges[at + EDGE] as number] === 0 ? prices.ofRisk(0, (edges[at + CAPACITY] as number) + 1, sent, 1) : 0;
       if (
-        this.#lowerBound(from, cost + fee + risk, amount + fee, cltv + (edges[at + CLTV] as number), hops) >
+        this.#lowerBound(from, cost + fee + risk, amount + fee, open, cltv + (edges[at + CLTV] as number), hops) >
         this.#highestCost
       )
         continue;
       // Our own channels are extra edges, with what they can really send, and no path leads through our own node.
-      if (from !== graph.source) this.#extend(label, edges[at + EDGE] as number, from);
+      if (from !== graph.source) this.#extend(label, need, edges[at + EDGE] as number, from);
     }
   }
 
   /** Adds a label for the node `from`, which sends over `edge` to the label's node. */
-  #extend(label: number, edge: number, from: number): void {
+  #extend(label: number, need: Need, edge: number, from: number): void {
     const labels = this.#labels;
     const { maxAmount, maxCltvDelta, maxHops, prices } = this.#limits;
-    const needed = labels.amount[label] as number;
-    const step = stepOver(this.#graph, prices, edge, needed);
+    const step = stepOver(this.#graph, prices, edge, need);
     if (step === undefined || step.isHopeless) return;
-    const amount = step.received;
+    const { amount, charged } = step;
+    const open = Math.max(0, charged - amount);
     const risk = (labels.risk[label] as number) + step.risk;
     const cltv = (labels.cltv[label] as number) + step.blocks;
     const hops = (labels.hops[label] as number) + 1;
-    const lowerBound = this.#lowerBound(from, amount + risk - this.#limits.amount, amount, cltv, hops);
+    const lowerBound = this.#lowerBound(from, amount + risk - this.#limits.amount, amount, open, cltv, hops);
     if (lowerBound > this.#highestCost) return;
     const limits = this.#bounds.kind === 'limits' ? this.#bounds.limits : undefined;
-    if (amount + (limits?.fee.lowerBound(from) ?? 0) > maxAmount) {
-      return this.#breaks(step.sent > needed ? 'htlc_minimum' : 'fee_limit', edge);
+    if (amount + (limits?.fee.lowerBound(from, open) ?? 0) > maxAmount) {
+      return this.#breaks(step.sent > neededOver(this.#graph, edge, need) ? 'htlc_minimum' : 'fee_limit', edge);
     }
     if (this.#dominance === 'limited') {
       if (cltv + (limits?.blocks.lowerBound(from) ?? 0) > maxCltvDelta) return this.#breaks('cltv_limit', edge);
       if (hops + (limits?.hops.lowerBound(from) ?? 0) > maxHops) return this.#breaks('hop_limit', edge);
     }
-    const added = labels.add(from, amount, risk, cltv, hops, edge, label, this.#dominance);
+    const bit = this.#tracked.indexOf(from);
+    // At a node without discounts, the label of the earlier visit displaces that of a loop.
+    const earlier = charged === 0 ? -1 : labels.onPath(label, from);
+    if (earlier !== -1) {
+      // Everything else grows along a loop, so only a lower outbound fee can make the loop worthwhile.
+      if (bit === -1 && charged < (labels.charged[earlier] as number))
+        this.#loops.set(from, Math.min(lowerBound, this.#loops.get(from) ?? Infinity));
+      return;
+    }
+    const passed = (labels.passed[label] as number) | (bit === -1 ? 0 : 1 << bit);
+    const added = labels.add(from, step, passed, risk, cltv, hops, edge, label, this.#dominance);
     if (added === -1) return;
     if (from === this.#graph.source && (this.#best === -1 || this.#costOf(added) < this.#costOf(this.#best))) {
       this.#best = added;

@@ -53,7 +53,8 @@ const DEFAULT_MAX_LABELS = 20_000;
  * Finds the cheapest path from us to the payee.
  *
  * - Amounts: the payee receives the amount exactly. Each node before it receives what it forwards, plus the fee of the
- *   channel that it forwards over (BOLT 7, "HTLC Fees"). So fees are paid on fees. Our own channel costs nothing.
+ *   channel that it forwards over (BOLT 7, "HTLC Fees"), plus its inbound fee on the channel before it (`InboundFees`).
+ *   So fees are paid on fees. Our own channel costs nothing.
  * - Expiries: the payee's HTLC expires at blockHeight + finalCltvDelta + expiryMargin. Each HTLC before it expires
  *   later by the `cltv_expiry_delta` of the channel after it. Our own channel adds nothing.
  *
@@ -66,8 +67,9 @@ const DEFAULT_MAX_LABELS = 20_000;
  * **What is exact.** Within the bound on labels the result is the cheapest path that satisfies all limits, and "no
  * route" means that there is no such path. Past the bound, the result is the cheapest path that the search found until
  * then. It may not have found any, because the limits on time lock and hops rule out every path that it knew. The
- * answer is then `search_exhausted`. Two things are not exact: the limit on the onion's bytes, taken as one on hops
- * (`maxHopsInOnion`), and whatever the graph does not know.
+ * answer is then `search_exhausted`. Three things are not exact: the limit on the onion's bytes, taken as one on hops
+ * (`maxHopsInOnion`); the choice of a path past an inbound fee with a positive base and a rate below -100 %, where a
+ * larger amount can be cheaper to deliver than a smaller one; and whatever the graph does not know.
  *
  * Throws `RoutingError` for an invalid request.
  */
@@ -115,7 +117,7 @@ export function withSearchGraph<Result>(
 
 /** The search begins with this label, the payee's own. */
 export function startAtPayee({ payee }: SearchGraph, { amount, finalCltvDelta }: SearchLimits): SearchStart {
-  return { node: payee, amount, risk: 0, cltv: finalCltvDelta, hops: 0 };
+  return { node: payee, amount, charged: 0, delivered: amount, risk: 0, cltv: finalCltvDelta, hops: 0 };
 }
 
 function limitsOf(context: PathContext, request: RouteRequest): SearchLimits {
@@ -237,14 +239,7 @@ function deviations(graph: SearchGraph, limits: SearchLimits, paths: readonly Ca
     const { edges: head } = graph.without(
       taken.map(([edge]) => edge as number),
       tail.map((edge) => graph.toOf(edge)),
-      () =>
-        findCheapestPath(graph, limits, {
-          node,
-          amount: start.amount,
-          risk: start.risk,
-          cltv: start.cltv,
-          hops: start.hops,
-        }),
+      () => findCheapestPath(graph, limits, { node, ...start }),
     );
     return head === undefined ? [] : [withCost(graph, limits, [...head, ...tail])];
   });

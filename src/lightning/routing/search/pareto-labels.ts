@@ -1,4 +1,5 @@
 import { grown } from '../graph/typed-arrays.ts';
+import type { Need } from './search-limits.ts';
 
 /**
  * A label is one path from some node to the payee. A search keeps it because no other path from that node is better in
@@ -8,8 +9,11 @@ import { grown } from '../graph/typed-arrays.ts';
 export class ParetoLabels {
   firstOf = new Int32Array(0);
   node = new Uint32Array(INITIAL);
-  /** The node must receive this. */
+  /** See `Need`. */
   amount = new Float64Array(INITIAL);
+  charged = new Float64Array(INITIAL);
+  /** The path passes these of the nodes that the search tracks, one bit each. See `ExactSearch`. */
+  passed = new Int32Array(INITIAL);
   /** Locked time and likely failures on the path have this price, in msat. */
   risk = new Float64Array(INITIAL);
   /** The HTLC that the node receives must expire at least this many blocks from now. */
@@ -33,7 +37,8 @@ export class ParetoLabels {
    * Adds a label unless another one at the same node is at least as good, and drops those that it is at least as good
    * as. Returns the label, or -1. "As good" depends on `dominance`:
    *
-   * - `limited`: the label needs no larger amount, carries no more risk, and has no longer time lock and no more hops.
+   * - `limited`: the label needs no larger amounts, carries no more risk, has no longer time lock and no more hops, and
+   *   passes no other tracked node.
    *   Whatever can be put before the worse path can be put before the better one, and it stays as good: every limit is
    *   an upper one, and each of fee, amount, lock and price never falls when the amount rises. (A channel's minimum is
    *   no exception, since smaller amounts are raised to it.)
@@ -41,7 +46,8 @@ export class ParetoLabels {
    */
   add(
     node: number,
-    amount: number,
+    { amount, charged }: Need,
+    passed: number,
     risk: number,
     cltv: number,
     hops: number,
@@ -57,10 +63,24 @@ export class ParetoLabels {
       const otherRisk = this.risk[other] as number;
       const otherCltv = this.cltv[other] as number;
       const otherHops = this.hops[other] as number;
-      if (otherAmount <= amount && otherRisk <= risk && (!bounded || (otherCltv <= cltv && otherHops <= hops))) {
+      const otherCharged = this.charged[other] as number;
+      const otherPassed = this.passed[other] as number;
+      if (
+        otherAmount <= amount &&
+        otherCharged <= charged &&
+        (otherPassed & ~passed) === 0 &&
+        otherRisk <= risk &&
+        (!bounded || (otherCltv <= cltv && otherHops <= hops))
+      ) {
         return -1;
       }
-      if (amount <= otherAmount && risk <= otherRisk && (!bounded || (cltv <= otherCltv && hops <= otherHops))) {
+      if (
+        amount <= otherAmount &&
+        charged <= otherCharged &&
+        (passed & ~otherPassed) === 0 &&
+        risk <= otherRisk &&
+        (!bounded || (cltv <= otherCltv && hops <= otherHops))
+      ) {
         this.dominated[other] = 1;
         if (previous === -1) this.firstOf[node] = next;
         else this.next[previous] = next;
@@ -73,6 +93,8 @@ export class ParetoLabels {
     if (label === this.node.length) this.#grow();
     this.node[label] = node;
     this.amount[label] = amount;
+    this.charged[label] = charged;
+    this.passed[label] = passed;
     this.risk[label] = risk;
     this.cltv[label] = cltv;
     this.hops[label] = hops;
@@ -84,10 +106,19 @@ export class ParetoLabels {
     return label;
   }
 
+  /** Returns the label at `node` on the path from `label` to the payee, or -1 if the path does not pass the node. */
+  onPath(label: number, node: number): number {
+    let at = label;
+    while (at !== -1 && this.node[at] !== node) at = this.parent[at] as number;
+    return at;
+  }
+
   #grow(): void {
     const size = 2 * this.node.length;
     this.node = grown(this.node, size);
     this.amount = grown(this.amount, size);
+    this.charged = grown(this.charged, size);
+    this.passed = grown(this.passed, size);
     this.risk = grown(this.risk, size);
     this.cltv = grown(this.cltv, size);
     this.hops = grown(this.hops, size);

@@ -1,15 +1,14 @@
 import { POLICY_KNOWN } from '../graph/graph-arrays.ts';
+import { NODE_DISCOUNTS, NODE_INBOUND_FEES } from '../graph/inbound-fees.ts';
 import { EDGE_LOADED, type SearchGraph } from '../graph/search-graph.ts';
 import { forwardingFeeMsat } from '../msat.ts';
 import { isHopeless, type Prices } from '../weights.ts';
-import type { SearchLimits, SearchStart } from './search-limits.ts';
+import type { Need, SearchLimits, SearchStart } from './search-limits.ts';
 
-/** A step sends an amount on over one edge. */
-export interface Step {
+/** A step sends an amount on over one edge. It is also the `Need` of the node where the edge begins. */
+export interface Step extends Need {
   /** The edge carries this: the amount, or the edge's minimum. */
   readonly sent: number;
-  /** The node where the edge begins must receive this. */
-  readonly received: number;
   readonly blocks: number;
   /** Locked time and a likely failure have this price, in msat. */
   readonly risk: number;
@@ -17,8 +16,16 @@ export interface Step {
   readonly isHopeless: boolean;
 }
 
-/** Sends `needed` on over an edge. Returns undefined if the edge, or the node where it begins, does not do that. */
-export function stepOver(graph: SearchGraph, prices: Prices, edge: number, needed: number): Step | undefined {
+/** Returns what an edge must carry for the node at its end, with that node's inbound fee. */
+export function neededOver(graph: SearchGraph, edge: number, need: Need): number {
+  const isCharging = ((graph.nodeMask[graph.toOf(edge)] as number) & NODE_INBOUND_FEES) !== 0;
+  return isCharging ? graph.inboundFees.carried(edge, need) : need.amount;
+}
+
+/** Meets a need over an edge. Returns undefined if the edge, or the node where it begins, does not do that. */
+export function stepOver(graph: SearchGraph, prices: Prices, edge: number, need: Need): Step | undefined {
+  const { delivered } = need;
+  const needed = neededOver(graph, edge, need);
   const from = graph.fromOf(edge);
   const isExtra = edge >= graph.graphEdges;
   if (isExtra) {
@@ -33,8 +40,12 @@ export function stepOver(graph: SearchGraph, prices: Prices, edge: number, neede
     );
     // Our own channel has no fee and no delta, and its balance is known.
     if (isLocal)
-      return sent === undefined ? undefined : { sent, received: sent, blocks: 0, risk: 0, isHopeless: false };
-    return sent === undefined || !graph.mayForward(from) ? undefined : pricedStep(graph, prices, edge, from, sent);
+      return sent === undefined
+        ? undefined
+        : { sent, amount: sent, charged: 0, delivered, blocks: 0, risk: 0, isHopeless: false };
+    return sent === undefined || !graph.mayForward(from)
+      ? undefined
+      : pricedStep(graph, prices, edge, from, sent, delivered);
   }
   const { policyFlags, channelUsable, htlcMinimum, htlcMaximum, capacity } = graph.arrays;
   const c = edge >> 1;
@@ -47,7 +58,7 @@ export function stepOver(graph: SearchGraph, prices: Prices, edge: number, neede
   if (!graph.mayForward(from)) return undefined;
   const most = Math.min(htlcMaximum[edge] as number, (capacity[c] as number) - graph.loadOf(edge));
   const sent = raisedToMinimum(graph, edge, needed, htlcMinimum[edge] as number, most);
-  return sent === undefined ? undefined : pricedStep(graph, prices, edge, from, sent);
+  return sent === undefined ? undefined : pricedStep(graph, prices, edge, from, sent, delivered);
 }
 
 /**
@@ -66,7 +77,14 @@ function raisedToMinimum(
   return sent > most ? undefined : sent;
 }
 
-function pricedStep(graph: SearchGraph, prices: Prices, edge: number, from: number, sent: number): Step {
+function pricedStep(
+  graph: SearchGraph,
+  prices: Prices,
+  edge: number,
+  from: number,
+  sent: number,
+  delivered: number,
+): Step {
   const { feeBase, feePpm, cltvExpiryDelta } =
     edge < graph.graphEdges
       ? {
@@ -76,16 +94,18 @@ function pricedStep(graph: SearchGraph, prices: Prices, edge: number, from: numb
         }
       : graph.extra(edge);
   const { lower, upper, works } = edge < graph.graphEdges ? graph.estimateOf(edge) : graph.extra(edge).estimate;
-  const received = sent + forwardingFeeMsat(sent, feeBase, feePpm);
+  const withFee = sent + forwardingFeeMsat(sent, feeBase, feePpm);
+  const mask = graph.isBlinded(edge) ? 0 : (graph.nodeMask[from] as number);
   const probability = works * graph.nodeProbability(from);
   // The edge carries other parts of the payment too, and this amount makes all of them less likely to pass.
   const load = graph.loadOf(edge);
   const before = load === 0 ? 0 : prices.ofRisk(lower, upper, load, probability);
-  const risk =
-    prices.ofLock(received, cltvExpiryDelta) + prices.ofRisk(lower, upper, load + sent, probability) - before;
+  const risk = prices.ofLock(sent, cltvExpiryDelta) + prices.ofRisk(lower, upper, load + sent, probability) - before;
   return {
     sent,
-    received,
+    amount: (mask & NODE_DISCOUNTS) === 0 ? withFee : sent,
+    charged: (mask & NODE_INBOUND_FEES) === 0 ? 0 : withFee,
+    delivered,
     blocks: cltvExpiryDelta,
     risk,
     isHopeless: load > 0 && isHopeless(lower, upper, load + sent),
@@ -93,10 +113,9 @@ function pricedStep(graph: SearchGraph, prices: Prices, edge: number, from: numb
 }
 
 /** A path was walked backwards from its end, which shows what each edge carries. */
-export interface WalkedPath {
+export interface WalkedPath extends Need {
   /** The first step is our own. */
   readonly steps: readonly Step[];
-  readonly amount: number;
   readonly risk: number;
   readonly cltv: number;
   readonly hops: number;
@@ -112,17 +131,17 @@ export function walkBack(
   edges: readonly number[],
   start: SearchStart,
 ): WalkedPath | undefined {
-  let { amount, risk, cltv } = start;
+  let { risk, cltv } = start;
   const steps: Step[] = [];
   for (let place = edges.length - 1; place >= 0; place--) {
-    const step = stepOver(graph, prices, edges[place] as number, amount);
+    const step = stepOver(graph, prices, edges[place] as number, steps[0] ?? start);
     if (step === undefined) return undefined;
     steps.unshift(step);
-    amount = step.received;
     risk += step.risk;
     cltv += step.blocks;
   }
-  return { steps, amount, risk, cltv, hops: start.hops + edges.length };
+  const { amount, charged, delivered } = steps[0] ?? start;
+  return { steps, amount, charged, delivered, risk, cltv, hops: start.hops + edges.length };
 }
 
 /** A priced path carries the amount and all fees, but it may break limits. */
@@ -154,14 +173,18 @@ export function refusingEdge(
   edges: readonly number[],
   start: SearchStart,
 ): number | undefined {
-  let { amount } = start;
+  let need: Need = start;
   for (const edge of [...edges].reverse()) {
-    const step = stepOver(graph, prices, edge, amount);
+    const step = stepOver(graph, prices, edge, need);
     if (step === undefined) return edge;
-    amount = step.received;
+    need = step;
   }
   return undefined;
 }
+
+/** Returns whether a path visits a node twice, as the shortest walk may do to collect an inbound discount. */
+export const hasLoop = (graph: SearchGraph, edges: readonly number[]): boolean =>
+  new Set(edges.map((edge) => graph.toOf(edge))).size < edges.length;
 
 export function isWithin({ amount, cltv, hops }: Omit<WalkedPath, 'steps'>, limits: SearchLimits): boolean {
   return amount <= limits.maxAmount && cltv <= limits.maxCltvDelta && hops <= limits.maxHops;

@@ -13,11 +13,19 @@ export interface SearchLimits {
   readonly maxLabels: number;
 }
 
-/** A search starts here and runs backwards: at the payee, or at a node from which the rest of the path is settled. */
-export interface SearchStart {
-  readonly node: number;
-  /** The node must receive this. */
+/** A node needs this for the rest of a path. What it must receive also depends on the incoming channel's inbound fee. */
+export interface Need {
+  /** The node must receive at least this. If it gives discounts, this does not include its outbound fee. */
   readonly amount: number;
+  /** The inbound fee applies to this sum of the forwarded amount and the outbound fee. It is 0 if none applies. */
+  readonly charged: number;
+  /** The payee receives this. */
+  readonly delivered: number;
+}
+
+/** A search starts here and runs backwards: at the payee, or at a node from which the rest of the path is settled. */
+export interface SearchStart extends Need {
+  readonly node: number;
   /** Locked time and likely failures from there on have this price, in msat. */
   readonly risk: number;
   /** The HTLC that the node receives must expire at least this many blocks from now. */

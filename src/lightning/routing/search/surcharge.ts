@@ -49,8 +49,10 @@ export function findSurcharge(
     ofBlock: isShort.blocks ? (scale * mostFee) / mostBlocks : 0,
     ofHop: isShort.hops ? (scale * mostFee) / mostHops : 0,
   });
-  const sumOf = ({ amount, cltv, hops }: Omit<WalkedPath, 'steps'>, { ofFee, ofBlock, ofHop }: Surcharge): number =>
-    ofFee * (amount - start.amount) + ofBlock * (cltv - start.cltv) + ofHop * (hops - start.hops);
+  const sumOf = (
+    { amount, cltv, hops }: Pick<WalkedPath, 'amount' | 'cltv' | 'hops'>,
+    { ofFee, ofBlock, ofHop }: Surcharge,
+  ): number => ofFee * (amount - start.amount) + ofBlock * (cltv - start.cltv) + ofHop * (hops - start.hops);
   let scale = Math.max(costOf(broken, limits), 1) / sumOf(broken, surchargeOf(1));
   let [over, kept]: [WalkedPath, PricedPath | undefined] = [broken, undefined];
   let bound = { surcharge: surchargeOf(0), lowerBound: costOf(start, limits) };
@@ -69,10 +71,7 @@ export function findSurcharge(
     const lowerBound =
       shortest.length +
       costOf(start, limits) -
-      sumOf(
-        { amount: start.amount + mostFee, risk: 0, cltv: start.cltv + mostBlocks, hops: start.hops + mostHops },
-        surcharge,
-      );
+      sumOf({ amount: start.amount + mostFee, cltv: start.cltv + mostBlocks, hops: start.hops + mostHops }, surcharge);
     if (lowerBound > bound.lowerBound) bound = { surcharge, lowerBound };
     const totalOf = (walked: WalkedPath): number => costOf(walked, limits) + sumOf(walked, surcharge);
     const isKept = isWithin(path.walked, limits);

@@ -162,6 +162,9 @@ describe('the stored image of the graph', () => {
     await node.hear(
       update(CHANNEL, alice, bob, { timestamp: START + 5, disabled: true, htlcMaximumMsat: 2n ** 64n - 1n }),
     );
+    const inboundFee = { baseMsat: -1_000, proportionalMillionths: 10 };
+    await node.hear(update(CHANNEL, bob, alice, { timestamp: START + 5, inboundFee }));
+    expect([0, 1].map((side) => node.graph.policy(CHANNEL, side as 0 | 1)?.inboundFee)).toContainEqual(inboundFee);
     await node.service.blockConnected(block(150, [OTHER]));
     node.service.stop();
     const { fromRows, fromImage } = bothWays(node.database);
@@ -248,6 +251,7 @@ describe('the stored image of the graph', () => {
     ['is damaged', (image: Uint8Array) => image.fill(7, 200, 201)],
     ['is cut short', (image: Uint8Array) => image.subarray(0, -1)],
     ['is of another version', (image: Uint8Array) => image.fill(9, 0, 1)],
+    ['is of the version without inbound fees', (image: Uint8Array) => image.fill(3, 0, 1)],
     ['is empty', () => new Uint8Array()],
   ])('is left aside where it %s', async (_, change) => {
     const node = await network({ database: open()() });

@@ -172,6 +172,26 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
         </p>
       )}
       <Facts pairs={{ Channel: key, Capacity: capacityMsat > 0n ? <Sat msat={capacityMsat} /> : undefined }} />
+      {channel.policies?.map(
+        (policy, side) =>
+          policy && (
+            <Facts
+              key={side}
+              pairs={{
+                [`Fee of ${ends[side]?.name}`]: (
+                  <>
+                    <Sat msat={BigInt(policy.feeBaseMsat)} /> + {policy.feeProportionalMillionths} ppm
+                  </>
+                ),
+                'Inbound fee': policy.inboundFeeBaseMsat && (
+                  <>
+                    <Sat msat={BigInt(policy.inboundFeeBaseMsat)} />, {policy.inboundFeeProportionalMillionths} ppm
+                  </>
+                ),
+              }}
+            />
+          ),
+      )}
       {isCluster.value && owner !== undefined && (
         <Actor names={ups.map(({ name }) => name)} chosen={owner.name} onChoose={(name) => (chosen.value = name)} />
       )}

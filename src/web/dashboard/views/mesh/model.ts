@@ -49,6 +49,8 @@ export interface MeshChannel {
   readonly capacityMsat: Msat;
   /** The balance of each side without HTLCs in flight. It is known only for our own channels. */
   readonly balance?: { readonly aMsat: Msat; readonly bMsat: Msat };
+  /** The announced policies of `a` and `b`. Only the channels of other nodes have them. */
+  readonly policies?: readonly Output<'graph'>['channels'][number]['policy1'][];
   readonly look: ChannelLook;
   /** Only a channel of a cluster has this, while its link is slow or cut one way. */
   readonly link?: LinkView;
@@ -113,13 +115,14 @@ export function meshOfNode(known: {
   add(info.nodeId, info.alias, 'up', true);
 
   const drawn = new Map<string, MeshChannel>();
-  for (const { shortChannelId, node1, node2, capacitySat } of graph.channels) {
+  for (const { shortChannelId, node1, node2, capacitySat, policy1, policy2 } of graph.channels) {
     for (const id of [node1, node2]) if (!nodes.has(id)) add(id, undefined);
     drawn.set(shortChannelId, {
       key: shortChannelId,
       a: node1,
       b: node2,
       capacityMsat: satToMsat(capacitySat),
+      policies: [policy1, policy2],
       look: 'open',
       state: 'announced',
     });

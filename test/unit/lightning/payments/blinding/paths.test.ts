@@ -65,6 +65,18 @@ function make({ own, graph = {}, withoutBlinding = [] }: World, request: Invoice
 }
 
 describe('the paths of an invoice', () => {
+  it("allow for a peer's highest inbound surcharge, but not for a discount or a prohibitive surcharge", () => {
+    const feesWith = (...bases: number[]) => {
+      const into = bases.map((baseMsat, index) => [
+        `n${index}>a`,
+        { feeOnArrival: { baseMsat, proportionalMillionths: 0 } },
+      ]);
+      return make({ own: { a: {} }, graph: Object.fromEntries(into) }).paths[0]!.payInfo.feeBaseMsat;
+    };
+    expect(feesWith(-500, 10_001)).toBe(feesWith(0));
+    expect(feesWith(100, 2_000, -500)).toBe(feesWith(0) + 2_200n);
+  });
+
   it('begin at the best peer and behind the others, and all look alike', () => {
     const own = { a: {}, b: { receivableMsat: 50_000_000n }, c: {} };
     const graph = { 'x>a': {}, 'y>x': {}, 'y>b': {}, 'y>c': {} };

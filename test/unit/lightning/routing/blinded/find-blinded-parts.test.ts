@@ -71,6 +71,35 @@ function routesFor(request: RouteRequest, maxParts = 16, { router } = world()): 
 const pathsOf = (routes: readonly Route[]) => routes.map(({ blindedPath }) => blindedPath?.index).sort();
 
 describe('a route to blinded paths', () => {
+  it.each([-500, 500])("ignores the introduction node's inbound fee of %i msat", (baseMsat) => {
+    const known = world();
+    connect(
+      known.graph,
+      2n,
+      'bob',
+      'carol',
+      undefined,
+      policy({ inboundFee: { baseMsat, proportionalMillionths: 0 } }),
+    );
+    const [route] = routesFor(requestFor([tail(0, 'carol', { feeBaseMsat: 1_100 })]), 1, known);
+    expect(route?.hops.at(-1)?.feeMsat).toBe(1_100n);
+  });
+
+  it('enters the introduction node over a channel without a surcharge, if there is one', () => {
+    const known = world();
+    connect(
+      known.graph,
+      2n,
+      'bob',
+      'carol',
+      undefined,
+      policy({ inboundFee: { baseMsat: 1, proportionalMillionths: 0 } }),
+    );
+    connect(known.graph, 6n, 'dave', 'carol', policy({ feeBaseMsat: 2_000 }));
+    const [route] = routesFor(requestFor([tail(0, 'carol')]), 1, known);
+    expect(route?.hops.map(({ shortChannelId }) => shortChannelId)).toEqual([1n, 3n, 6n]);
+  });
+
   it("ends at the introduction node, which gets the path's fee and blocks", () => {
     const path = tail(0, 'carol', { feeBaseMsat: 1_100, feeProportionalMillionths: 2_501 });
     expect(routesFor(requestFor([path]))).toEqual([

@@ -10,6 +10,7 @@ import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import {
   directionOf,
+  opposite,
   type ChannelDirection,
   type EdgePolicy,
 } from '../../../../../src/lightning/routing/graph/channel.ts';
@@ -29,7 +30,9 @@ const nodeIdOf = (n: number): NodeId => toString(secp256k1.publicKey(secretKey(n
 const [alice, bob, carol, dave] = [1, 2, 3, 4].map(nodeIdOf) as [NodeId, NodeId, NodeId, NodeId];
 const BOB_CAROL: ChannelDirection = { shortChannelId: 2n, direction: directionOf(bob, carol) };
 const CAROL_DAVE: ChannelDirection = { shortChannelId: 3n, direction: directionOf(carol, dave) };
+const ALICE_BOB: ChannelDirection = { shortChannelId: 1n, direction: directionOf(alice, bob) };
 const SPARE = 4n;
+const inbound = (baseMsat: number) => ({ baseMsat, proportionalMillionths: 0 });
 
 /** Alice pays Dave over Bob and Carol, who share a second, dearer channel. */
 function setUp() {
@@ -102,8 +105,7 @@ describe('a payment that succeeds', () => {
   it('updates the liquidity estimates of its route, and is final', () => {
     const { router, route, chance } = setUp();
     expect(verdictOf(router.reportOutcome({ type: 'settled', route }))).toEqual({ retry: false, exclude: {} });
-    const opposite = { ...CAROL_DAVE, direction: CAROL_DAVE.direction === 0 ? (1 as const) : (0 as const) };
-    expect(chance(opposite)).toBe(1);
+    expect(chance(opposite(CAROL_DAVE))).toBe(1);
     // The amount is gone from this side, out of what both sides hold together.
     expect(chance(CAROL_DAVE, 999_900_001)).toBe(0);
   });
@@ -258,18 +260,54 @@ describe('a policy that was not kept', () => {
   });
 
   it('is not tried again with a policy that was tried already', () => {
-    const { router, route } = setUp();
+    const { router, request, route } = setUp();
     const channelUpdate = updateFor(BOB_CAROL, 2, { timestamp: 101, feeBaseMsat: 300 });
     const first = router.reportOutcome(failed(route, 0, feeInsufficient(channelUpdate)));
-    const second = failed(route, 0, feeInsufficient(channelUpdate), [first.policyOverride!]);
-    expect(verdictOf(router.reportOutcome(second))).toEqual({ retry: true, exclude: { directions: [BOB_CAROL] } });
+    const retry = router.findRoute(withAdvice(request, first));
+    if (!retry.found) expect.fail(retry.message);
+    const second = failed(retry.route, 0, feeInsufficient(channelUpdate), [first.policyOverride!]);
+    expect(verdictOf(router.reportOutcome(second))).toEqual({ retry: true, exclude: { directions: [ALICE_BOB] } });
+  });
+
+  it('blames the incoming channel if the HTLC paid all that the update of the outgoing channel asks for', () => {
+    const { router, route, chance } = setUp();
+    const update = updateFor(CAROL_DAVE, 3, { timestamp: 101, feeBaseMsat: 20, inboundFee: inbound(7) });
+    const advice = router.reportOutcome(failed(route, 1, feeInsufficient(update)));
+    expect(verdictOf(advice)).toEqual({ retry: true, exclude: { directions: [BOB_CAROL] } });
+    expect([chance(BOB_CAROL, 1), chance(CAROL_DAVE, 1) > 0.99]).toEqual([0, true]);
+  });
+
+  it.each([
+    ['our own channel', 0, ALICE_BOB, 2],
+    ['a later channel', 1, BOB_CAROL, 3],
+  ])('pays the surcharge in an update about the incoming channel, if that is %s', (_, hop, incoming, signer) => {
+    const { router, request, route } = setUp();
+    const failure = feeInsufficient(updateFor(opposite(incoming), signer, { timestamp: 101, inboundFee: inbound(70) }));
+    const advice = router.reportOutcome(failed(route, hop, failure));
+    expect(router.findRoute(withAdvice(request, advice))).toMatchObject({ route: { totalFeeMsat: 100n } });
+    const again = router.reportOutcome(failed(route, hop, failure, [advice.policyOverride!]));
+    expect(verdictOf(again)).toEqual({ retry: true, exclude: { directions: [incoming] } });
+  });
+
+  it('pays the full fee, once, after a node has refused a discount', () => {
+    const { graph, router, request, chance } = setUp();
+    for (const scid of [2n, SPARE])
+      graph.applyUpdate(scid, directionOf(carol, bob), policy({ inboundFee: inbound(-15) }));
+    const found = router.findRoute(request);
+    if (!found.found) expect.fail(found.message);
+    expect(found.route.totalFeeMsat).toBe(15n);
+    const failure = feeInsufficient(updateFor(CAROL_DAVE, 3, { timestamp: 100, feeBaseMsat: 20 }));
+    const advice = router.reportOutcome(failed(found.route, 1, failure));
+    expect(router.findRoute(withAdvice(request, advice))).toMatchObject({ route: { totalFeeMsat: 30n } });
+    expect(chance(CAROL_DAVE, 1)).toBeGreaterThan(0.99);
+    const again = router.reportOutcome(failed(found.route, 1, failure, [advice.policyOverride!]));
+    expect(again.policyOverride).toBeUndefined();
   });
 
   const useless: [string, Uint8Array][] = [
     ['nothing', new Uint8Array()],
     ['no update', Uint8Array.of(1, 2, 3)],
     ['an older one', updateFor(BOB_CAROL, 2, { timestamp: 99, feeBaseMsat: 300 })],
-    ['a newer one that says the same', updateFor(BOB_CAROL, 2, { timestamp: 101, feeBaseMsat: 10 })],
     ['one of another channel', updateFor(CAROL_DAVE, 2, { timestamp: 101 })],
     [
       'one of the other direction',

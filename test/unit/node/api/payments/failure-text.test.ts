@@ -24,7 +24,7 @@ describe('the reason of a failed payment', () => {
     ],
     [
       said('fee_insufficient', 'bob'),
-      'bob could not forward the payment to carol: bob wants a higher fee (it has raised its fee, or charges an inbound fee, which Runnel does not pay)',
+      'bob could not forward the payment to carol: bob wants a higher fee than this node knows from gossip',
     ],
     [said('temporary_node_failure', 'bob'), 'bob cannot forward payments now'],
     [said('unknown_failure_0x1234', 'bob'), 'bob could not forward the payment to carol (unknown_failure_0x1234)'],
