@@ -2,6 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { msatOf } from '../../../common/short-amounts.ts';
 import { ApiFailure } from '../api/failure.ts';
+import { isForeign } from '../api/server.ts';
 import type { NodeClient, Output } from '../api/types.ts';
 import { isOnchain } from '../lib/payee.ts';
 import { harmless, satText } from '../lib/text.ts';
@@ -18,6 +19,7 @@ import {
   type Fields,
 } from './fields.ts';
 import { keysendQuote, paymentQuote, withdrawalQuote } from './quotes.ts';
+import { FeeLimit, routeChoicesOf, RouteChoices } from './route-actions.tsx';
 import { SpendAction } from './spend-action.tsx';
 import type { Quote } from './spending.ts';
 
@@ -100,17 +102,23 @@ async function quoteOf(client: NodeClient, typed: Fields): Promise<Quote> {
   );
 }
 
+const HINTS: Readonly<Record<string, string>> = {
+  amount_missing: 'fill in the amount',
+  invoice_needs_amp: 'allow it under “Route and AMP”',
+};
+
 function lightningQuote(client: NodeClient, to: string, fields: Fields): Promise<Quote> {
   return paymentQuote(client, {
     invoice: to,
     amountMsat: optionalMsat(fields, 'amountSat'),
     maxFeeMsat: feeLimitField(fields),
+    ...routeChoicesOf(fields),
     payerNote: optionalText(fields, 'payerNote'),
     ...(optionalText(fields, 'quantity') && { quantity: countField(fields, 'quantity') }),
   }).catch((error: unknown) => {
     // The node's hint names an option of the command line.
-    if (!(error instanceof ApiFailure) || error.code !== 'amount_missing') throw error;
-    throw new ApiFailure(error.code, error.message, 'fill in the amount');
+    if (!(error instanceof ApiFailure) || !(error.code in HINTS)) throw error;
+    throw new ApiFailure(error.code, error.message, HINTS[error.code]);
   });
 }
 
@@ -161,16 +169,7 @@ function SendFields({ client }: { readonly client: NodeClient }) {
         <Field name="payerNote" label="Note" hint="The payee sees it." />
       )}
       {!isOnchain(to.value) && <FeeLimit />}
+      {!isOnchain(to.value) && !isForeign(client) && <RouteChoices />}
     </>
   );
 }
-
-const FeeLimit = () => (
-  <Field
-    name="maxFeeSat"
-    label="Fee limit in sat"
-    inputMode="decimal"
-    isAmount
-    hint="If empty: 1 % of the amount, and at least 5 sat."
-  />
-);

@@ -57,7 +57,8 @@ export async function paymentQuote(client: NodeClient, terms: Input<'estimatepay
     Description: description,
     'If this fails': hasOtherWays ? 'the node tries the other ways that the request offers' : undefined,
   };
-  const paid = hasOtherWays ? { ...terms, amountMsat: estimate.amountMsat } : { invoice, amountMsat: terms.amountMsat };
+  const { quantity: _quantity, payerNote: _note, ...choices } = terms;
+  const paid = hasOtherWays ? { ...terms, amountMsat: estimate.amountMsat } : { ...choices, invoice };
   const input = { ...paid, maxFeeMsat, ...newKey(client) };
   return { method: 'pay', input, ...lightningBill(payee, estimate) };
 }

@@ -13,6 +13,7 @@ type Method =
   | 'pay'
   | 'refund'
   | 'keysend'
+  | 'rebalance'
   | 'withdraw'
   | 'open'
   | 'spliceIn'
@@ -86,6 +87,8 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
       return outcomeOf(await client.call(method, input));
     case 'keysend':
       return outcomeOf(await client.call(method, input));
+    case 'rebalance':
+      return outcomeOf(await client.call(method, input), 'moved');
     case 'withdraw': {
       const { amountSat, feeSat } = warned(await client.call(method, input));
       return `${satText(satToMsat(amountSat))} sent on chain, for a fee of ${satText(satToMsat(feeSat))}`;
@@ -109,23 +112,18 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
 }
 
 /** Returns the message for a payment. Throws if the payment failed. */
-export function outcomeOf({
-  status,
-  amountMsat,
-  feeMsat,
-  failure,
-  finishedAt,
-  alreadyPaid,
-  successAction,
-}: Output<'payment'>): string {
+export function outcomeOf(
+  { status, amountMsat, feeMsat, failure, finishedAt, alreadyPaid, successAction }: Output<'payment'>,
+  done = 'paid',
+): string {
   if (status === 'failed')
     throw new ApiFailure('payment_failed', `the payment failed: ${failure?.message ?? 'no reason is known'}`);
   const amount = satText(msatOf(amountMsat));
   if (status === 'inFlight')
     return `${amount} are still in flight: do not pay again until the payment has succeeded or failed`;
   if (alreadyPaid === true && finishedAt !== undefined)
-    return `${amount} were paid before, ${localTime(finishedAt * 1_000)}. Nothing was sent now`;
-  const paid = `${amount} paid, for a fee of ${satText(msatOf(feeMsat))}`;
+    return `${amount} were ${done} before, ${localTime(finishedAt * 1_000)}. Nothing was sent now`;
+  const paid = `${amount} ${done}, for a fee of ${satText(msatOf(feeMsat))}`;
   const said = successText({ successAction });
   return said ? `${paid}. Message from the payee, also saved on the payment's page: ${said}` : paid;
 }

@@ -8,6 +8,7 @@ import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-r
 import { stateTitle } from '../../../statechart/titles.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { SetPolicy } from '../../actions/policy-actions.tsx';
+import { Rebalance } from '../../actions/route-actions.tsx';
 import { ReplaceFunding, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
 import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
@@ -162,6 +163,7 @@ function Head(props: {
               <SpliceOut client={client} channel={detail} peerName={peerName} />
             </>
           )}
+          {state === 'normal' && <Rebalance client={client} channel={detail} peerName={peerName} />}
           {state === 'normal' && <SetPolicy client={client} channel={detail} peerName={peerName} />}
           {state === 'normal' && <CloseChannel client={client} channelId={channelId} peerName={peerName} />}
           <ForceClose client={client} channelId={channelId} peerName={peerName} />

@@ -116,7 +116,7 @@ function Summary({ payment, nameOf }: { readonly payment: Payment; readonly name
           Attempts: attempts.length,
           Created: <Ago timeMs={createdAt * 1_000} />,
           Duration: seconds === undefined ? undefined : seconds === 0 ? 'under a second' : `${seconds} s`,
-          'Payment hash': <Id of={paymentHash} what="payment hash" />,
+          [payment.amp ? 'AMP set id' : 'Payment hash']: <Id of={paymentHash} what="payment hash" />,
           Preimage: preimage === undefined ? undefined : <Id of={preimage} what="preimage" />,
         }}
       />
