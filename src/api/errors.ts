@@ -185,7 +185,8 @@ const known: readonly {
     code: /^splice_failed$/,
     hint: 'this attempt has moved no money, and you can try again; `runnel journal <channel>` shows its messages',
   },
-  { code: /^nothing_to_merge$/, hint: '`runnel utxos` lists the UTXOs' },
+  { code: /^(nothing_to_merge|utxo_unavailable)$/, hint: '`runnel utxos` lists the UTXOs' },
+  { code: /^needs_other_utxos$/, hint: 'choose a lower feerate, or allow other UTXOs with `--add-utxos`' },
   {
     code: /^invoice_bad_field$/,
     message: /^description: expected at most/,

@@ -111,7 +111,13 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
     chain: options.chain,
     policy: options.channelPolicy,
   });
-  const ownParts = new Contributions({ ...options, ...channels, ...chain, peerLog: network.peerLog });
+  const ownParts = new Contributions({
+    ...options,
+    ...channels,
+    ...chain,
+    peerLog: network.peerLog,
+    choiceFor: (channel) => network.opener.choiceFor(channel),
+  });
   const unverifiedChannels: UnverifiedChannels = new UnverifiedChannels(options, {
     dispatcher,
     tasks,

@@ -12,14 +12,16 @@ import { closingFeerate } from '../../lightning/fees/feerates.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
+import { FUNDING_SCRIPT, largestChannel } from './channels/open-plan.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
-import { FUNDING_SCRIPT, planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-api.ts';
+import { planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-api.ts';
 import { waitingTxid } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
 import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';
 import { replacementOf } from './closing/replace-close.ts';
 import { findLiveChannel } from './refs/find-channel.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
+import { choiceOf } from './refs/find-utxos.ts';
 import { forceCloseWarning, spendingWarning } from './reserve-warnings.ts';
 import { WITHDRAW_TARGET_BLOCKS } from './wallet-api.ts';
 
@@ -41,7 +43,12 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     }));
   };
 
-  const withdrawal = async ({ address = '', amountSat, feeratePerKw }: Input<'estimatefee'>): Promise<Estimate> => {
+  const withdrawal = async ({
+    address = '',
+    amountSat,
+    feeratePerKw,
+    utxos,
+  }: Input<'estimatefee'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
     return rehearsed(() => {
       const { feeSat, transaction, outputIndexes } = wallet.buildSend({
@@ -49,6 +56,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
         amountSat: amountSat ?? 'all',
         feeratePerKw: feerate,
         reference: REFERENCE,
+        choice: choiceOf(utxos),
       });
       const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
       return { feeSat, amountSat: sentSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
@@ -64,15 +72,20 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   };
 
   const opening = async ({
-    amountSat = 0n,
+    amountSat: givenSat,
+    utxos,
     numChannels = 1,
     feeratePerKw,
   }: Input<'estimatefee'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS));
+    const terms = { feeratePerKw: feerate, needsChange: false, choice: choiceOf(utxos) };
+    const { amountSat, choice } =
+      givenSat === undefined ? largestChannel(node, terms) : { amountSat: givenSat, ...terms };
     const share = amountSat / BigInt(numChannels);
     const outputs = Array.from({ length: numChannels }, () => ({ script: FUNDING_SCRIPT, amountSat: share }));
     return rehearsed(() => {
-      const { feeSat } = wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE });
+      const fund = () => wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE, choice });
+      const { feeSat } = choice === undefined ? fund() : node.reserve.withNewChannels(numChannels, fund);
       return { feeSat, amountSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     });
   };
@@ -82,11 +95,12 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const chosen = input.feeratePerKw === undefined && { feeratePerKw: feerate };
     const channel = findLiveChannel(node, input.channel ?? '', { preferOpen: true });
     if (input.action === 'spliceIn') {
-      const { feeSat, amountSat } = planIn(node, channel, input.amountSat, feerate);
+      const choice = choiceOf(input.utxos);
+      const { feeSat, amountSat } = planIn(node, channel, input.amountSat, feerate, choice);
       // The wallet chooses the same UTXOs as for a channel that takes as much from it.
       return rehearsed(() => {
         const outputs = [{ script: FUNDING_SCRIPT, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feerate) }];
-        wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE });
+        wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE, choice });
         return { feeSat, amountSat, ...chosen };
       });
     }
@@ -96,7 +110,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     return { feeSat, amountSat, ...chosen, ...(leaseWarning !== undefined && { leaseWarning }) };
   };
 
-  const raise = async (txid: DisplayTxid, feeratePerKw: number | undefined): Promise<Estimate> => {
+  const raise = async (txid: DisplayTxid, feeratePerKw: number | undefined, addUtxos?: boolean): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(BUMP_TARGET_BLOCKS));
     checkFeerate(feerate);
     const spliced = channelSplicedBy(node, txid);
@@ -115,7 +129,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const replacement = replacementOf(node, txid, feerate);
     if (replacement !== undefined)
       return { feeSat: replacement.terms.feeSatoshis, amountSat: toSatFloor(replacement.channel.data.toLocalMsat) };
-    return rehearsed(() => ({ feeSat: wallet.bumpTransaction(txid, feerate).feeSat, amountSat }));
+    return rehearsed(() => ({ feeSat: wallet.bumpTransaction(txid, feerate, undefined, addUtxos).feeSat, amountSat }));
   };
 
   const close = async (channel: LiveChannel, { force, feeratePerKw }: Input<'estimatefee'>): Promise<Estimate> => {
@@ -166,7 +180,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
           return { ...(await close(channel, input)), ...(leaseWarning !== undefined && { leaseWarning }) };
         }
         case 'bumpfee':
-          return raise(findWaitingTransaction(node, input.txid ?? ''), input.feeratePerKw);
+          return raise(findWaitingTransaction(node, input.txid ?? ''), input.feeratePerKw, input.addUtxos);
       }
     },
   };

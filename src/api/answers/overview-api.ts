@@ -79,7 +79,8 @@ export function overviewOf(node: ApiNode): Overview {
  * spent, its change is unconfirmed, and `channelBalances` has the rest.
  */
 export function onchainBalance({ wallet, channels }: Pick<ApiNode, 'wallet' | 'channels'>): Overview['onchain'] {
-  const balance = wallet.balance();
+  const balance = wallet.balance({ withFrozen: true });
+  const frozenSat = wallet.frozenSat();
   const { coinsSat, changeSat } = awaitedSums(channels, wallet);
   const reserve = wallet.feeReserve();
   const warning = feeReserveWarning(reserve);
@@ -87,6 +88,7 @@ export function onchainBalance({ wallet, channels }: Pick<ApiNode, 'wallet' | 'c
     ...balance,
     unconfirmedSat: balance.unconfirmedSat + changeSat,
     reservedSat: balance.reservedSat - coinsSat,
+    ...(frozenSat > 0n && { frozenSat }),
     reservedForFeesSat: reserve.neededSat,
     ...(warning !== undefined && { warning }),
   };

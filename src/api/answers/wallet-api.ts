@@ -1,3 +1,4 @@
+import { outpointText, parseOutpoint } from '../../bitcoin/wallet/records.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction } from '../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../common/amounts.ts';
@@ -10,6 +11,7 @@ import { broadcastBooked } from './closing/broadcast-booked.ts';
 import { raiseFee } from './closing/raise-fee.ts';
 import { onchainBalance } from './overview-api.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
+import { choiceOf } from './refs/find-utxos.ts';
 import { riskView } from './risk-view.ts';
 
 /** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
@@ -18,7 +20,10 @@ export const WITHDRAW_TARGET_BLOCKS = 6;
 /** The API's methods for the on-chain wallet. */
 export function walletApi(
   node: ApiNode,
-): Pick<NodeApi, 'newaddress' | 'balance' | 'utxos' | 'withdraw' | 'consolidate' | 'bumpfee'> {
+): Pick<
+  NodeApi,
+  'newaddress' | 'balance' | 'utxos' | 'freezeutxo' | 'unfreezeutxo' | 'withdraw' | 'consolidate' | 'bumpfee'
+> {
   const { chain, clock } = node.options;
   let withdrawals = 0;
 
@@ -44,18 +49,29 @@ export function walletApi(
       risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
     }),
     utxos: async () => ({
-      utxos: node.wallet.listUnspent().map(({ txid, outputIndex, amountSat, address, confirmations, reserved }) => ({
-        outpoint: `${txid}:${outputIndex}`,
-        amountSat,
-        address,
-        confirmations,
-        reserved,
+      utxos: node.wallet.listUnspent().map(({ txid, outputIndex, ...rest }) => ({
+        outpoint: outpointText({ txid, outputIndex }),
+        ...rest,
       })),
     }),
-    withdraw: async ({ address, amountSat, feeratePerKw, label, maxTotalSat }) => {
+    freezeutxo: async ({ utxos }) => {
+      node.wallet.freeze(utxos.map(parseOutpoint));
+      return { frozenSat: node.wallet.frozenSat() };
+    },
+    unfreezeutxo: async ({ utxos }) => {
+      node.wallet.unfreeze(utxos.map(parseOutpoint));
+      return { frozenSat: node.wallet.frozenSat() };
+    },
+    withdraw: async ({ address, amountSat, feeratePerKw, label, maxTotalSat, utxos }) => {
       const feerate = await feerateOf(feeratePerKw);
       const reference = `withdraw-${clock.now()}-${withdrawals++}`;
-      const built = node.wallet.buildSend({ address, amountSat: amountSat ?? 'all', feeratePerKw: feerate, reference });
+      const built = node.wallet.buildSend({
+        address,
+        amountSat: amountSat ?? 'all',
+        feeratePerKw: feerate,
+        reference,
+        choice: choiceOf(utxos),
+      });
       const { transaction, txid, outputIndexes, feeSat } = built;
       const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
       if (maxTotalSat !== undefined && sentSat + feeSat > maxTotalSat) {
@@ -77,11 +93,11 @@ export function walletApi(
       const numMerged = transaction.ins.length;
       return { txid, numMerged, numLeft, amountSat, feeSat, rawTransaction: transaction.toHex(), ...more };
     },
-    bumpfee: async ({ txid: ref, feeratePerKw }) => {
+    bumpfee: async ({ txid: ref, feeratePerKw, addUtxos }) => {
       const txid = findWaitingTransaction(node, ref);
       const channel = channelSplicedBy(node, txid);
       const bumped = await (channel === undefined
-        ? raiseFee(node, txid, feeratePerKw)
+        ? raiseFee(node, txid, feeratePerKw, addUtxos)
         : replaceSplice(node, channel, txid, feeratePerKw));
       if (bumped.kind === 'replacement') node.wallet.history.copyLabel(bumped.bumpedTxid, bumped.txid);
       return bumped;

@@ -26,6 +26,7 @@ import { keyFlag, spendingKey } from './idempotency.ts';
 import { channelFilters, skippedRows } from './lists.ts';
 import { openingOptions, unsignedWarning } from './openings.ts';
 import { dualFunding } from './pending-types.ts';
+import { chosenUtxos, utxoFlag } from './utxo-choice.ts';
 
 const exampleSummary = {
   channelId: CHANNEL,
@@ -184,24 +185,38 @@ export const channelsMethods = {
     http: { method: 'POST', path: '/v1/channels', onlyReads: false, needsChain: true },
     spends: { done: 'the channel was funded', shownBy: '`runnel channels`' },
     needs: 'all',
-    input: z.strictObject({
-      nodeId: nodeRef,
-      amountSat: sat.meta({
-        description: 'Our contribution, which is the whole capacity unless the channel is dual-funded',
+    input: z
+      .strictObject({
+        nodeId: nodeRef,
+        amountSat: sat.optional().meta({
+          description: 'Our contribution, which is the whole capacity unless the channel is dual-funded',
+        }),
+        all: z.boolean().optional().meta({
+          description:
+            'Use the whole confirmed balance or all chosen UTXOs, less the fee and the fee reserve, up to the largest channel. Same as the amount `all`',
+        }),
+        utxos: chosenUtxos,
+        maxTotalSat: sat
+          .optional()
+          .meta({ description: 'Fail if the amount plus the estimated fee would exceed this limit' }),
+        pushMsat: msat.optional().meta({ description: 'Part of the capacity to give to the peer (default: 0)' }),
+        private: z
+          .boolean()
+          .optional()
+          .meta({ description: 'Do not announce the channel to the network: others cannot route payments through it' }),
+        ...openingOptions,
+        feeratePerKw: feeratePerKw.optional().meta({
+          description: 'Feerate of the funding transaction, in sat/kw (default: the estimate for a 6-block target)',
+        }),
+        idempotencyKey: spendingKey,
+      })
+      .refine((input) => (input.amountSat === undefined) === (input.all === true), {
+        error: 'expected either an amount or all, and not both',
+        path: ['amountSat'],
       }),
-      pushMsat: msat.optional().meta({ description: 'Part of the capacity to give to the peer (default: 0)' }),
-      private: z
-        .boolean()
-        .optional()
-        .meta({ description: 'Do not announce the channel to the network: others cannot route payments through it' }),
-      ...openingOptions,
-      feeratePerKw: feeratePerKw.optional().meta({
-        description: 'Feerate of the funding transaction, in sat/kw (default: the estimate for a 6-block target)',
-      }),
-      idempotencyKey: spendingKey,
-    }),
     output: z.object({
       channelId,
+      amountSat: sat.optional().meta({ description: 'Our contribution; present if the call gave `all`' }),
       fundingOutpoint: outpoint,
       fundingTxid: txid,
       dualFunding: dualFunding.optional(),
@@ -215,6 +230,7 @@ export const channelsMethods = {
         feeratePerKw: '--feerate <feerate>',
         closeTo: '--close-to <address>',
         ...keyFlag,
+        ...utxoFlag,
       },
       example: `runnel open ${BOB} 100000`,
     },

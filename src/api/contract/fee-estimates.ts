@@ -4,11 +4,11 @@ import { reserveWarning, bitcoinAddress, channelRef, feeratePerKw, integer, sat,
 import { method } from '../method.ts';
 import { ADDRESS } from './examples.ts';
 import { MAX_CHANNELS_AT_ONCE } from './openings.ts';
+import { addUtxos, chosenUtxos, utxoFlag } from './utxo-choice.ts';
 
 /** The fields that each action needs. */
 const NEEDED = {
   withdraw: 'address',
-  open: 'amountSat',
   close: 'channel',
   bumpfee: 'txid',
   spliceIn: 'channel',
@@ -16,7 +16,9 @@ const NEEDED = {
 } as const;
 
 /** These actions need an amount as well, or `all`. */
-const WITH_AMOUNT: ReadonlySet<string> = new Set(['withdraw', 'spliceIn', 'spliceOut']);
+const WITH_AMOUNT: ReadonlySet<string> = new Set(['withdraw', 'open', 'spliceIn', 'spliceOut']);
+
+const WITH_UTXOS: ReadonlySet<string> = new Set(['withdraw', 'open', 'spliceIn']);
 
 export const feeEstimatesMethods = {
   estimatefee: method({
@@ -35,7 +37,12 @@ export const feeEstimatesMethods = {
         amountSat: sat
           .optional()
           .meta({ description: 'Amount of a withdrawal or a splice, or capacity of all new channels' }),
-        all: z.boolean().optional().meta({ description: 'Estimate a withdrawal or splice of all available funds' }),
+        all: z
+          .boolean()
+          .optional()
+          .meta({ description: 'Estimate a withdrawal, open or splice of all available funds' }),
+        utxos: chosenUtxos,
+        addUtxos,
         belowSat: sat.optional().meta({ description: 'Only UTXOs below this amount would be merged' }),
         numChannels: integer(1, MAX_CHANNELS_AT_ONCE)
           .optional()
@@ -48,9 +55,12 @@ export const feeEstimatesMethods = {
           .meta({ description: 'Feerate in sat/kw (default: the estimate that the action uses)' }),
       })
       .superRefine((input, { addIssue }) => {
-        if (input.action === 'consolidate') return;
-        const needed = NEEDED[input.action];
-        if (input[needed] === undefined)
+        if (input.utxos !== undefined && !WITH_UTXOS.has(input.action))
+          addIssue({ code: 'custom', path: ['utxos'], message: `expected none for ${input.action}` });
+        if (input.all === true && (input.numChannels ?? 1) > 1)
+          addIssue({ code: 'custom', path: ['all'], message: 'expected an amount for several channels' });
+        const needed = input.action === 'consolidate' || input.action === 'open' ? undefined : NEEDED[input.action];
+        if (needed !== undefined && input[needed] === undefined)
           addIssue({ code: 'custom', path: [needed], message: `needed for ${input.action}` });
         if (WITH_AMOUNT.has(input.action) && (input.amountSat === undefined) !== (input.all === true))
           addIssue({ code: 'custom', path: ['amountSat'], message: 'expected either an amount or all, and not both' });
@@ -79,7 +89,7 @@ export const feeEstimatesMethods = {
     }),
     cli: {
       args: ['action'],
-      flags: { feeratePerKw: '--feerate <feerate>' },
+      flags: { ...utxoFlag, feeratePerKw: '--feerate <feerate>' },
       example: `runnel estimatefee withdraw --address ${ADDRESS} --amount 50000 --feerate 10sat/vB`,
     },
     example: {

@@ -16,6 +16,7 @@ import {
 import { method } from '../method.ts';
 import { BOB, CAROL, CHANNEL, FUNDING_TXID, OUTPOINT } from './examples.ts';
 import { dualFunding } from './pending-types.ts';
+import { chosenUtxos, utxoFlag } from './utxo-choice.ts';
 
 /**
  * The most channels that one transaction funds. All peers must answer within the same five minutes. BOLT 2 has 16 bits
@@ -72,6 +73,7 @@ export const openingsMethods = {
       pushMsat: pushMsat.meta({ description: 'Part of the capacity to give to each peer (default: 0)' }),
       private: isPrivate.meta({ description: 'Do not announce the channels to the network' }),
       ...openingOptions,
+      utxos: chosenUtxos,
       feeratePerKw: feeratePerKw.optional().meta({
         description: 'Feerate of the funding transaction, in sat/kw (default: the estimate for a 6-block target)',
       }),
@@ -87,7 +89,12 @@ export const openingsMethods = {
     cli: {
       verb: 'open --many',
       args: ['channels'],
-      flags: { pushMsat: '--push-msat <msat>', feeratePerKw: '--feerate <feerate>', closeTo: '--close-to <address>' },
+      flags: {
+        ...utxoFlag,
+        pushMsat: '--push-msat <msat>',
+        feeratePerKw: '--feerate <feerate>',
+        closeTo: '--close-to <address>',
+      },
       example: `runnel open --many ${BOB}=100000 ${CAROL}=200000`,
     },
     example: {

@@ -14,6 +14,7 @@ import {
 import { method } from '../method.ts';
 import { ADDRESS, CHANNEL, HASH, OUTPOINT, SCID } from './examples.ts';
 import { keyFlag, spendingKey } from './idempotency.ts';
+import { chosenUtxos, utxoFlag } from './utxo-choice.ts';
 
 const options = {
   feeratePerKw: feeratePerKw
@@ -64,13 +65,20 @@ export const splicesMethods = {
         channel: channelRef,
         amountSat: sat.optional().meta({ description: 'Amount by which our balance and the capacity grow' }),
         all: z.boolean().optional().meta({
-          description: 'Add the whole confirmed balance, less the fee and the fee reserve. Same as the amount `all`',
+          description:
+            'Add the whole confirmed balance or all chosen UTXOs, less the fee and the fee reserve. Same as the amount `all`',
         }),
+        utxos: chosenUtxos,
         ...options,
       })
       .refine(hasOneAmount, oneAmount),
     output: begunSplice,
-    cli: { verb: 'splice in', args: ['channel', 'amountSat'], flags, example: `runnel splice in ${SCID} 50000` },
+    cli: {
+      verb: 'splice in',
+      args: ['channel', 'amountSat'],
+      flags: { ...flags, ...utxoFlag },
+      example: `runnel splice in ${SCID} 50000`,
+    },
     example: {
       input: { channel: SCID, amountSat: '50000' },
       output: { ...example, feeSat: '252', capacitySat: '150000' },

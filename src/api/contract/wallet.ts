@@ -24,12 +24,14 @@ import { keyFlag, spendingKey } from './idempotency.ts';
 import { label } from './labels.ts';
 import { history, pageEnd, skippedRows } from './lists.ts';
 import { risk } from './risk.ts';
+import { addUtxos, chosenUtxos, freezeMethods, utxoFlag } from './utxo-choice.ts';
 
 export const onchainBalance = z.object({
   confirmedSat: sat.meta({ description: 'Confirmed balance, including `reservedForFeesSat`, which cannot be spent' }),
   unconfirmedSat: sat.meta({ description: 'Balance in unconfirmed transactions, such as change' }),
   immatureSat: sat.meta({ description: 'Balance from mining rewards younger than 100 blocks, not yet spendable' }),
   reservedSat: sat.meta({ description: 'Balance locked for transactions that are being built' }),
+  frozenSat: sat.optional().meta({ description: 'Part of these balances that is in frozen UTXOs; absent if none' }),
   reservedForFeesSat: sat.meta({
     description: 'Fee reserve: the part of the confirmed balance that the node keeps to pay fees when channels close',
   }),
@@ -63,6 +65,7 @@ const utxo = z
     address: z.string(),
     confirmations: count,
     reserved: z.boolean(),
+    frozen: z.boolean().optional().meta({ description: 'Present if the UTXO is frozen' }),
   })
   .meta({ id: 'Utxo' });
 
@@ -169,6 +172,7 @@ export const walletMethods = {
       },
     },
   }),
+  ...freezeMethods,
   transactions: method({
     summary: 'List the transactions of the on-chain wallet',
     description:
@@ -216,10 +220,10 @@ export const walletMethods = {
       .strictObject({
         address: bitcoinAddress.meta({ description: 'Bitcoin address to pay' }),
         amountSat: sat.optional().meta({ description: 'Amount to send' }),
-        all: z
-          .boolean()
-          .optional()
-          .meta({ description: 'Send the whole confirmed balance, less the fee and the fee reserve' }),
+        all: z.boolean().optional().meta({
+          description: 'Send the whole confirmed balance or all chosen UTXOs, less the fee and the fee reserve',
+        }),
+        utxos: chosenUtxos,
         feeratePerKw: feeratePerKw
           .optional()
           .meta({ description: 'Feerate in sat/kw (default: the estimate for a 6-block target)' }),
@@ -234,7 +238,7 @@ export const walletMethods = {
     output: z.object({ txid, amountSat: sat, feeSat: sat, rawTransaction: hex, warning, reserveWarning }),
     cli: {
       args: ['address', 'amountSat'],
-      flags: { ...keyFlag, feeratePerKw: '--feerate <feerate>' },
+      flags: { ...keyFlag, ...utxoFlag, feeratePerKw: '--feerate <feerate>' },
       example: `runnel withdraw ${ADDRESS} 50000`,
     },
     example: {
@@ -297,6 +301,7 @@ export const walletMethods = {
       feeratePerKw: feeratePerKw
         .optional()
         .meta({ description: 'New feerate in sat/kw (default: the estimate for a 2-block target)' }),
+      addUtxos,
     }),
     output: z.object({
       txid: txid.meta({ description: 'Id of the new transaction' }),

@@ -149,7 +149,10 @@ export class FundingBumper {
 
   #cpfp(txid: DisplayTxid, feeratePerKw: number, maxSat: Sat): FeeBump | WalletError | BudgetExceededError {
     try {
-      return this.#options.wallet.bumpTransaction(txid, feeratePerKw, { budgetSat: maxSat });
+      const bump = this.#options.wallet.bumpTransaction(txid, feeratePerKw, { budgetSat: maxSat });
+      if (bump.addsToChosen)
+        this.#options.logger.warn({ txid }, 'an urgent fee bump spends other UTXOs than those that the owner chose');
+      return bump;
     } catch (error) {
       if (error instanceof WalletError || error instanceof BudgetExceededError) return error;
       throw error;

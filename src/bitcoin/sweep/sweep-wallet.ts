@@ -141,6 +141,6 @@ export interface SweepWallet {
   abandonUnlessSpent(txid: DisplayTxid): void;
 }
 
-/** Returns the confirmed UTXOs that are neither spent nor reserved. */
+/** Returns the confirmed UTXOs that are not spent, reserved or frozen. */
 export const confirmedUtxos = (wallet: SweepWallet): ListedUtxo[] =>
-  wallet.listUnspent().filter(({ confirmations, reserved }) => confirmations > 0 && !reserved);
+  wallet.listUnspent().filter(({ confirmations, reserved, frozen }) => confirmations > 0 && !reserved && !frozen);

@@ -108,6 +108,27 @@ export function selectAll(utxos: readonly Utxo[], script: Uint8Array, feeratePer
   return { utxos: worthy, feeSat, changeSat: keptSat };
 }
 
+/** Spends all of `utxos` on the payments. Throws `insufficient_funds` or `transaction_too_large`. */
+export function selectExactly(
+  utxos: readonly Utxo[],
+  payments: readonly Payment[],
+  feeratePerKw: number,
+  needsChange: boolean,
+): Selection {
+  const lengths = payments.map(({ script }) => script.length);
+  const weight = transactionWeight(utxos.length, needsChange ? [...lengths, P2WPKH_SCRIPT_LENGTH] : lengths);
+  const amountSat = sumOf(payments);
+  const neededSat = amountSat + feeFor(weight, feeratePerKw) + (needsChange ? CHANGE_DUST_SAT : 0n);
+  const availableSat = sumOf(utxos);
+  if (availableSat >= neededSat) return complete(utxos, amountSat, lengths, feeratePerKw);
+  const rest = needsChange ? ', the fee and a change output' : ' and the fee';
+  throw new WalletError(
+    'insufficient_funds',
+    `the chosen UTXOs have ${formatSat(availableSat)}, and the transaction needs ${formatSat(neededSat)} (${formatSat(amountSat)}${rest})`,
+    { neededSat, amountSat, availableSat },
+  );
+}
+
 /** Returns the UTXOs that are worth more than the fee for spending them. */
 export function economicalUtxos(utxos: readonly Utxo[], feeratePerKw: number): Utxo[] {
   const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);

@@ -12,6 +12,8 @@ export type WalletErrorCode =
   | 'dust_output'
   | 'transaction_too_large'
   | 'nothing_to_merge'
+  | 'utxo_unavailable'
+  | 'needs_other_utxos'
   | 'reservation_exists'
   | 'unknown_network'
   | 'block_out_of_order';

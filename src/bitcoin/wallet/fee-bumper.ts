@@ -10,6 +10,7 @@ import { BudgetExceededError } from '../sweep/errors.ts';
 import type { FundedInputs, FundsRequest, SplitRequest } from '../sweep/sweep-wallet.ts';
 import type { AddressBook } from './address-book.ts';
 import type { BumpStore, OwnTransaction } from './bump-store.ts';
+import type { CoinControl } from './coin-control.ts';
 import {
   CHANGE_DUST_SAT,
   dustLimit,
@@ -26,7 +27,7 @@ import type { ReserveRule } from './reserve-rule.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction, REPLACEABLE, signInputs, type SpendableUtxo } from './transaction-builder.ts';
 import type { FeeBump, PaidTransaction, Urgency, WaitingPackage } from './types.ts';
-import type { UtxoSet } from './utxo-set.ts';
+import { without, type UtxoSet } from './utxo-set.ts';
 
 /** Error messages for a transaction that has no output for CPFP to spend. */
 const NO_CHANGE =
@@ -39,6 +40,7 @@ export interface FeeBumperOptions {
   readonly bumps: BumpStore;
   readonly utxos: UtxoSet;
   readonly reserve: ReserveRule;
+  readonly control: CoinControl;
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
   readonly addFunds: (request: FundsRequest) => FundedInputs;
@@ -69,14 +71,22 @@ export class FeeBumper {
     this.#options = options;
   }
 
-  bump(txid: DisplayTxid, feeratePerKw: number, urgency: Urgency | undefined): MadeBump {
-    const { addresses, reserve } = this.#options;
+  bump(txid: DisplayTxid, feeratePerKw: number, urgency: Urgency | undefined, mayAddUtxos: boolean): MadeBump {
+    const { addresses, reserve, control, utxos } = this.#options;
     const bump = this.#bump(txid, feeratePerKw, urgency === undefined);
+    const isChosen = control.isChosen(txid) || control.isChosen(bump.bumpedTxid);
+    const confirmed = isChosen ? utxos.confirmed() : [];
+    const addsToChosen = without(confirmed, this.#walletInputsOf(bump.transaction)).length < confirmed.length;
+    if (isChosen) control.setChosen(bump.txid);
     if (urgency === undefined) {
+      if (addsToChosen && !mayAddUtxos) {
+        const message = `the inputs of ${txid} were chosen, and its change cannot pay this fee without other UTXOs`;
+        throw new WalletError('needs_other_utxos', message, { txid });
+      }
       const change = bump.transaction.outs.filter(({ script }) => addresses.pathOf(script) !== undefined);
       reserve.checkBump(bump.transaction, sumOf(change.map(({ value }) => value)));
     } else if (bump.feeSat > urgency.budgetSat) throw new BudgetExceededError(bump.feeSat, urgency.budgetSat);
-    return bump;
+    return addsToChosen ? { addsToChosen, ...bump } : bump;
   }
 
   /**
@@ -124,6 +134,9 @@ export class FeeBumper {
       // output, and replacing `txid` would invalidate the funding transaction.
       if (utxos.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
+      // A reorg can leave a frozen output unconfirmed. An RBF attempt would spend it on fees, and thaw the rest.
+      if (utxos.all().some((utxo) => utxo.txid === txid && utxo.isFrozen))
+        throw new WalletError('not_bumpable', `an output of ${txid} is frozen: unfreeze it first`, { txid });
       return this.#replace({ ...own, txid, replaceable, utxos: this.#walletInputsOf(own.transaction) }, feeratePerKw);
     }
     // If a CPFP transaction already exists, bump it. Adding a second CPFP transaction would pay for the parent twice.

@@ -12,12 +12,22 @@ export interface Utxo extends AddressPath {
   readonly isCoinbase: boolean;
   /** Identifies the reservation that locks this output. Undefined if the output is not reserved. */
   readonly reference: string | undefined;
+  /** Present if the owner has frozen the output. */
+  readonly isFrozen?: true;
 }
 
 export interface Outpoint {
   readonly txid: DisplayTxid;
   readonly outputIndex: number;
 }
+
+export const outpointText = ({ txid, outputIndex }: Outpoint): string => `${txid}:${outputIndex}`;
+
+/** The inverse of `outpointText`. */
+export const parseOutpoint = (text: string): Outpoint => ({
+  txid: text.slice(0, 64),
+  outputIndex: Number(text.slice(65)),
+});
 
 /** An output of the wallet, spent or not. */
 export interface OwnOutput extends AddressPath {

@@ -10,7 +10,7 @@ import { WalletError } from './errors.ts';
 import { MAX_FEE_INPUTS, RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
 import type { Utxo, Outpoint } from './records.ts';
 import { paysSingles } from './singles.ts';
-import type { WalletOptions } from './types.ts';
+import type { FeeReserve, WalletOptions } from './types.ts';
 import { without, type UtxoSet } from './utxo-set.ts';
 
 /** The effect of a new transaction on the wallet's UTXOs. */
@@ -184,6 +184,20 @@ export class ReserveRule {
     if (leftSat >= reserveSat) return;
     const message = `this fee would leave ${formatSat(leftSat)} of the ${formatSat(reserveSat)} that the HTLCs in flight may need for their claims: choose a lower feerate, deposit more, or wait until the HTLCs are resolved`;
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
+  }
+
+  /** Returns the fee reserve, and how much of it the confirmed UTXOs hold. */
+  status(): FeeReserve {
+    return { neededSat: this.neededSat(), availableSat: this.worthSat(this.utxos(), this.singlesSat()) };
+  }
+
+  /** Throws `fee_reserve` unless the confirmed UTXOs can do without those that the owner wants to freeze. */
+  checkFreezing(utxos: readonly Outpoint[]): void {
+    const { neededSat: reserveSat, availableSat } = this.status();
+    const leftSat = this.worthSat(without(this.#utxoSet.confirmed(), utxos), this.singlesSat());
+    if (leftSat >= reserveSat || leftSat >= availableSat) return;
+    const message = `freezing would leave ${formatSat(leftSat)} of the ${formatSat(reserveSat)} that the wallet keeps to pay fees when channels close: freeze less, or deposit more first`;
+    throw new WalletError('fee_reserve', message, { reserveSat });
   }
 
   /**

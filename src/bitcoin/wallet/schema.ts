@@ -233,4 +233,17 @@ export const walletMigrations: readonly Migration[] = [
       ALTER TABLE wallet_replaceable ADD COLUMN is_bump INTEGER NOT NULL DEFAULT 0;
     `,
   },
+  {
+    name: 'frozen and chosen UTXOs',
+    sql: `
+      -- Both outlive the row of their transaction, which may come back after a reorg.
+      CREATE TABLE wallet_frozen (
+        txid TEXT NOT NULL,
+        output_index INTEGER NOT NULL,
+        PRIMARY KEY (txid, output_index)
+      ) STRICT, WITHOUT ROWID;
+      -- The transactions whose inputs the owner chose, and their fee bumps.
+      CREATE TABLE wallet_chosen (txid TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+    `,
+  },
 ];

@@ -5,6 +5,7 @@ import { formatSat } from '../../common/amounts.ts';
 import { feerateProblem } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressBook } from './address-book.ts';
+import type { CoinControl } from './coin-control.ts';
 import {
   CHANGE_DUST_SAT,
   dustLimit,
@@ -14,6 +15,7 @@ import {
   P2WPKH_SCRIPT_LENGTH,
   transactionWeight,
   selectAll,
+  selectExactly,
   selectUtxos,
   sumOf,
   economicalUtxos,
@@ -29,7 +31,7 @@ import type { ReserveRule } from './reserve-rule.ts';
 import { paysSingles } from './singles.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
-import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
+import type { FundedTransaction, FundingRequest, Merge, MergeRequest, UtxoChoice } from './types.ts';
 import type { UnconfirmedChangeRule } from './unconfirmed-change-rule.ts';
 import { without, type UtxoSet } from './utxo-set.ts';
 
@@ -41,7 +43,11 @@ export interface SpenderOptions {
   readonly signer: OnchainSigner;
   readonly reserve: ReserveRule;
   readonly children: UnconfirmedChangeRule;
+  readonly control: CoinControl;
 }
+
+/** Change that makes up the fee reserve is at least this, since a splice leaves out change below the peer's dust limit. */
+const MIN_KEPT_SAT = 1_000n;
 
 /** Builds on-chain payments and channel funding transactions. It runs within the caller's database transaction. */
 export class Spender {
@@ -51,11 +57,25 @@ export class Spender {
     this.#options = options;
   }
 
-  fund({ outputs, feeratePerKw, needsChange = false, reference }: FundingRequest): FundedTransaction {
+  fund(request: FundingRequest): FundedTransaction {
+    return this.#noted(request, this.#fund(request));
+  }
+
+  sendAll(script: Uint8Array, request: Omit<FundingRequest, 'outputs'>): FundedTransaction {
+    return this.#noted(request, this.#sendAll(script, request));
+  }
+
+  #noted({ choice }: Pick<FundingRequest, 'choice'>, funded: FundedTransaction): FundedTransaction {
+    if (choice?.isByOwner === true) this.#options.control.setChosen(funded.txid);
+    return funded;
+  }
+
+  #fund({ outputs, feeratePerKw, needsChange = false, reference, choice }: FundingRequest): FundedTransaction {
     if (outputs.length === 0) throw new WalletError('invalid_amount', 'expected at least one output');
     this.#check(outputs, feeratePerKw, reference);
     const scripts = outputs.map(({ script }) => script);
     const selection = this.#namingSendable(scripts, feeratePerKw, () => {
+      if (choice) return selectExactly(this.#chosen(choice, needsChange), outputs, feeratePerKw, needsChange);
       const usual = this.#keepingSingles(outputs, feeratePerKw, needsChange);
       return needsChange && usual.changeSat === 0n
         ? this.#withChange(outputs, feeratePerKw, CHANGE_DUST_SAT, true)
@@ -71,15 +91,17 @@ export class Spender {
     return this.#complete(outputs, paid, reference, amountsSat);
   }
 
-  sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
+  #sendAll(script: Uint8Array, request: Omit<FundingRequest, 'outputs'>): FundedTransaction {
+    const { feeratePerKw, reference, choice, needsChange = false } = request;
     this.#check([], feeratePerKw, reference);
-    const confirmed = this.#options.utxos.confirmed();
-    // This transaction spends all confirmed UTXOs, so the wallet's whole fee reserve must come back as change.
+    // Without a choice, this transaction spends all confirmed UTXOs, so the whole fee reserve must come back as change.
     const reserveSat = this.#options.reserve.neededSat();
-    const keptSat = reserveSat === 0n ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
-    const selection = this.#namingSendable([script], feeratePerKw, () =>
-      this.#selectAll(confirmed, script, feeratePerKw, keptSat),
-    );
+    const keptSat = reserveSat === 0n && !needsChange ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
+    const selection = choice
+      ? this.#allChosen(this.#chosen(choice, needsChange), script, feeratePerKw, needsChange)
+      : this.#namingSendable([script], feeratePerKw, () =>
+          this.#selectAll(this.#options.utxos.confirmed(), script, feeratePerKw, keptSat),
+        );
     const amountSat = sumOf(selection.utxos) - selection.feeSat - selection.changeSat;
     const { amountsSat, feeSat } = this.#reserveUtxos([script], selection, feeratePerKw);
     if (amountSat - feeSat < dustLimit(script)) return this.#complete([{ script, amountSat }], selection, reference);
@@ -92,6 +114,29 @@ export class Spender {
     const { utxos, reserve } = this.#options;
     const selection = selectMerge(utxos.confirmed(), request, reserve.neededSat(), reserve.singlesSat());
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
+  }
+
+  #chosen({ utxos }: UtxoChoice, isZeroConf: boolean): Utxo[] {
+    const { control, children } = this.#options;
+    return control.spendable(utxos, children.spendableChange(isZeroConf));
+  }
+
+  /** Sends all of `utxos` to `script`, but keeps as change what the other UTXOs lack of the fee reserve. */
+  #allChosen(utxos: readonly Utxo[], script: Uint8Array, feeratePerKw: number, needsChange: boolean): Selection {
+    const { reserve } = this.#options;
+    const reserveSat = reserve.neededSat();
+    const missingSat = (changeSat: Sat): Sat => reserveSat - reserve.leftSat({ utxos, changeSat, feeratePerKw });
+    // Change counts less the fee for spending it, and a zero-fee channel needs its part of the reserve in one UTXO.
+    const firstSat = maxOf(missingSat(0n), MIN_KEPT_SAT);
+    const tries = [needsChange ? firstSat : 0n, firstSat, firstSat + missingSat(firstSat), reserveSat + MIN_KEPT_SAT];
+    const changeSat = tries.find((each) => missingSat(each) <= 0n);
+    // This throws if the UTXOs cannot even pay the fee.
+    selectExactly(utxos, [{ script, amountSat: dustLimit(script) }], feeratePerKw, false);
+    const lengths = changeSat === 0n ? [script.length] : [script.length, P2WPKH_SCRIPT_LENGTH];
+    const feeSat = feeFor(transactionWeight(utxos.length, lengths), feeratePerKw);
+    if (changeSat === undefined || sumOf(utxos) < feeSat + changeSat + dustLimit(script))
+      throw reserveError(reserveSat, 0n, changeSat === undefined);
+    return { utxos, feeSat, changeSat };
   }
 
   /**

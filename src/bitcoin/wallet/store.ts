@@ -1,9 +1,16 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
-import type { Utxo, HistoryEntry, Outpoint, OwnOutput, StoredTransaction } from './records.ts';
+import {
+  outpointText,
+  type Utxo,
+  type HistoryEntry,
+  type Outpoint,
+  type OwnOutput,
+  type StoredTransaction,
+} from './records.ts';
 import { walletMigrations } from './schema.ts';
-import { outputRows, rawRows } from './wallet-rows.ts';
+import { frozenRows, outputRows, rawRows } from './wallet-rows.ts';
 
 interface UtxoRow {
   txid: DisplayTxid;
@@ -78,7 +85,11 @@ export class WalletStore {
   /** Returns the unspent outputs, oldest first. */
   utxos(): Utxo[] {
     const sql = `SELECT ${UTXO_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`;
-    return outputRows<UtxoRow>().all(this.#database, this.#database.all(sql)).map(toUtxo);
+    const utxos = outputRows<UtxoRow>().all(this.#database, this.#database.all(sql)).map(toUtxo);
+    const rows = frozenRows.all(this.#database, this.#database.all('SELECT * FROM wallet_frozen'));
+    if (rows.length === 0) return utxos;
+    const frozen = new Set(rows.map(({ txid, output_index: outputIndex }) => outpointText({ txid, outputIndex })));
+    return utxos.map((utxo) => (frozen.has(outpointText(utxo)) ? { isFrozen: true, ...utxo } : utxo));
   }
 
   /** Inserts or updates a transaction. If it was marked as replaced or double-spent, clears that mark. */

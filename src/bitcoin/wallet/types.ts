@@ -44,6 +44,7 @@ export interface ListedUtxo {
   /** 0 while the transaction is unconfirmed. */
   readonly confirmations: number;
   readonly reserved: boolean;
+  readonly frozen?: true;
 }
 
 /**
@@ -64,7 +65,15 @@ export interface FundedTransaction {
   readonly reference: string;
 }
 
+/** A transaction spends exactly these UTXOs. */
+export interface UtxoChoice {
+  readonly utxos: readonly Outpoint[];
+  /** True if the owner named them. A fee bump of the transaction then adds other UTXOs only if the owner allows it. */
+  readonly isByOwner: boolean;
+}
+
 export interface FundingRequest {
+  readonly choice?: UtxoChoice | undefined;
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
   /** True if the transaction must have a change output. A zero-conf funding transaction needs that output for CPFP. */
@@ -74,10 +83,12 @@ export interface FundingRequest {
 }
 
 export interface SendRequest {
+  readonly choice?: UtxoChoice | undefined;
   readonly address: string;
   /**
    * The amount to send. `all` sends the value of all confirmed, unreserved UTXOs, minus the transaction fee and the fee
-   * reserve. UTXOs that cost more to spend than they are worth are left out.
+   * reserve. UTXOs that cost more to spend than they are worth are left out. With a `choice`, `all` sends the chosen
+   * UTXOs, less what the others lack of the fee reserve.
    */
   readonly amountSat: Sat | 'all';
   readonly feeratePerKw: number;
@@ -141,6 +152,8 @@ export interface FeeBump {
   readonly transaction: Transaction;
   readonly txid: DisplayTxid;
   readonly feeSat: Sat;
+  /** Present if the owner chose the inputs of the bumped transaction, and the fee bump spends other UTXOs too. */
+  readonly addsToChosen?: true;
   /** For an RBF attempt, the transaction that was replaced. We keep it so that the fee bump can be undone. */
   readonly replaced: { readonly transaction: Transaction; readonly replaceable: Replaceable } | undefined;
 }

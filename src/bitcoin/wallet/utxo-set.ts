@@ -1,5 +1,5 @@
 import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
-import type { Utxo, Outpoint } from './records.ts';
+import { outpointText, type Utxo, type Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance, WalletOptions } from './types.ts';
 
@@ -8,9 +8,8 @@ export const MAX_UNCONFIRMED_CHAIN = 25;
 
 /** Returns the UTXOs that are not among `taken`. */
 export function without<T extends Outpoint>(utxos: readonly T[], taken: readonly Outpoint[]): T[] {
-  const keyOf = ({ txid, outputIndex }: Outpoint): string => `${txid}:${outputIndex}`;
-  const keys = new Set(taken.map(keyOf));
-  return utxos.filter((utxo) => !keys.has(keyOf(utxo)));
+  const keys = new Set(taken.map(outpointText));
+  return utxos.filter((utxo) => !keys.has(outpointText(utxo)));
 }
 
 /** Lists the wallet's UTXOs, filtered by how they may be spent. */
@@ -27,7 +26,7 @@ export class UtxoSet {
     return this.#store.utxos();
   }
 
-  /** Returns the UTXOs that are confirmed, mature and not reserved. */
+  /** Returns the UTXOs that are confirmed, mature, and neither reserved nor frozen. */
   confirmed(): Utxo[] {
     return this.free().filter((utxo) => utxo.blockHeight !== undefined && !this.#isImmature(utxo));
   }
@@ -49,9 +48,10 @@ export class UtxoSet {
     });
   }
 
-  balance(): WalletBalance {
+  balance(withFrozen: boolean): WalletBalance {
     const balance = { confirmedSat: 0n, unconfirmedSat: 0n, reservedSat: 0n, immatureSat: 0n };
     for (const utxo of this.all()) {
+      if (utxo.isFrozen && !withFrozen) continue;
       if (utxo.reference !== undefined) balance.reservedSat += utxo.amountSat;
       else if (utxo.blockHeight === undefined) balance.unconfirmedSat += utxo.amountSat;
       else if (this.#isImmature(utxo)) balance.immatureSat += utxo.amountSat;
@@ -64,9 +64,9 @@ export class UtxoSet {
     return blockHeight === undefined ? 0 : (this.#store.tip().height ?? blockHeight) - blockHeight + 1;
   }
 
-  /** Returns the unreserved UTXOs, confirmed or not. */
+  /** Returns the UTXOs, confirmed or not, that are neither reserved nor frozen. All coin selection starts here. */
   free(): Utxo[] {
-    return this.all().filter((utxo) => utxo.reference === undefined);
+    return this.all().filter((utxo) => utxo.reference === undefined && !utxo.isFrozen);
   }
 
   #isImmature(utxo: Utxo): boolean {

@@ -14,6 +14,11 @@ export const outputRows = <Row extends OutputKey>(): RowReader<Row, Row> =>
     chain: (chain: number) => chain === 0 || chain === 1,
   } as never);
 
+export const frozenRows: RowReader<OutputKey, OutputKey> = plainRows<OutputKey>('wallet_frozen', [
+  'txid',
+  'output_index',
+]);
+
 /** Only the wallet's own transactions are stored whole. */
 export const rawRows = new RowReader<
   Pick<RawTransaction, 'txid'> & { raw: Uint8Array | null; conflict_height?: number },

@@ -10,6 +10,8 @@ import { AddressBook, type WalletAddress } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
+import { CoinControl } from './coin-control.ts';
+import { sumOf } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { withFunds } from './funds.ts';
@@ -74,6 +76,7 @@ export class Wallet implements SweepWallet {
   readonly #addresses: AddressBook;
   readonly #ledger: Ledger;
   readonly #utxoSet: UtxoSet;
+  readonly #control: CoinControl;
   readonly #spender: Spender;
   readonly #bumper: FeeBumper;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
@@ -99,7 +102,8 @@ export class Wallet implements SweepWallet {
     this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses, this.parents);
     this.#utxoSet = new UtxoSet(this.#store, options);
     const reserve = (this.reserve = new ReserveRule(this.#utxoSet, this.#bumps, options));
-    const parts = { store: this.#store, utxos: this.#utxoSet, addresses: this.#addresses, signer, reserve };
+    const control = (this.#control = new CoinControl(database, this.#store, this.#utxoSet));
+    const parts = { store: this.#store, utxos: this.#utxoSet, addresses: this.#addresses, signer, reserve, control };
     const children = new UnconfirmedChangeRule(this.#utxoSet, this.#bumps, options);
     this.#spender = new Spender({ ...parts, children, reservations: this.#reservations });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
@@ -209,8 +213,25 @@ export class Wallet implements SweepWallet {
     return this.#store.tip().height;
   }
 
-  balance(): WalletBalance {
-    return this.#utxoSet.balance();
+  /** Leaves out the frozen UTXOs by default, since nothing may spend them. */
+  balance({ withFrozen = false }: { readonly withFrozen?: boolean } = {}): WalletBalance {
+    return this.#utxoSet.balance(withFrozen);
+  }
+
+  frozenSat(): Sat {
+    return sumOf(this.#utxoSet.all().filter(({ isFrozen }) => isFrozen));
+  }
+
+  /** Freezes all of the UTXOs or none. Throws `WalletError` `utxo_unavailable` or `fee_reserve`. */
+  freeze(utxos: readonly Outpoint[]): void {
+    this.#write(() => {
+      this.reserve.checkFreezing(utxos);
+      this.#control.freeze(utxos);
+    });
+  }
+
+  unfreeze(utxos: readonly Outpoint[]): void {
+    this.#write(() => this.#control.unfreeze(utxos));
   }
 
   /**
@@ -218,8 +239,7 @@ export class Wallet implements SweepWallet {
    * available for that purpose. A shortfall is serious enough to raise an alarm.
    */
   feeReserve(): FeeReserve {
-    const { reserve } = this;
-    return { neededSat: reserve.neededSat(), availableSat: reserve.worthSat(reserve.utxos(), reserve.singlesSat()) };
+    return this.reserve.status();
   }
 
   availableForFeesSat(): Sat {
@@ -234,6 +254,7 @@ export class Wallet implements SweepWallet {
       address: this.#addresses.addressOf(this.#addresses.scriptAt(utxo)),
       confirmations: this.#utxoSet.confirmations(utxo),
       reserved: utxo.reference !== undefined,
+      ...(utxo.isFrozen && { frozen: true }),
     }));
   }
 
@@ -254,7 +275,7 @@ export class Wallet implements SweepWallet {
    * - `insufficient_funds`, with the details `neededSat` and `availableSat`
    * - `fee_reserve`, with the details `reserveSat` and `sendableSat`
    * - `transaction_too_large`, with the detail `sendableSat`
-   * - `dust_output`, `invalid_feerate`, `invalid_amount` or `reservation_exists`
+   * - `dust_output`, `invalid_feerate`, `invalid_amount`, `utxo_unavailable` or `reservation_exists`
    */
   fundTransaction(request: FundingRequest): FundedTransaction {
     return this.#write(() => this.#spender.fund(request));
@@ -267,6 +288,11 @@ export class Wallet implements SweepWallet {
   buildSend({ address, amountSat, ...request }: SendRequest): FundedTransaction {
     const script = addressToScript(address, this.#network);
     if (amountSat !== 'all') return this.fundTransaction({ ...request, outputs: [{ script, amountSat }] });
+    return this.fundAll(script, request);
+  }
+
+  /** Like `fundTransaction`, but pays one output as much as possible: see `SendRequest.amountSat`. */
+  fundAll(script: Uint8Array, request: Omit<FundingRequest, 'outputs'>): FundedTransaction {
     return this.#write(() => this.#spender.sendAll(script, request));
   }
 
@@ -360,7 +386,8 @@ export class Wallet implements SweepWallet {
    * - A mutual close is bumped by CPFP on the output that pays this wallet.
    * - Any other transaction, such as a funding transaction, is bumped by CPFP on its change.
    *
-   * `ReserveRule.checkBump` limits how much of the fee reserve a bump may use.
+   * `ReserveRule.checkBump` limits how much of the fee reserve a bump may use. If the owner chose the inputs, a bump
+   * that needs other UTXOs must be urgent or have `mayAddUtxos`, and otherwise fails with `needs_other_utxos`.
    *
    * This method records the new transaction. The caller must broadcast the new transaction together with its
    * unconfirmed parents, since the mempool may have dropped the parents.
@@ -369,12 +396,12 @@ export class Wallet implements SweepWallet {
    * (with the detail `leastFeeratePerKw`), `invalid_feerate`, `insufficient_funds`, `fee_reserve` or
    * `transaction_too_large`.
    */
-  bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency?: Urgency): FeeBump {
+  bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency?: Urgency, mayAddUtxos = false): FeeBump {
     checkFeerate(feeratePerKw);
     return this.#write(() => {
       const close = this.#waitingClose(txid);
       if (close !== undefined) this.#ledger.addUnconfirmed(close.transaction);
-      const bump = this.#bumper.bump(txid, feeratePerKw, urgency);
+      const bump = this.#bumper.bump(txid, feeratePerKw, urgency, mayAddUtxos);
       if (bump.replaced !== undefined) this.#ledger.removeUnconfirmed(bump.bumpedTxid);
       this.#ledger.addUnconfirmed(bump.transaction);
       this.#bumps.setReplaceable(bump.txid, { ...bump.replaceable, isBump: true });

@@ -6,6 +6,7 @@ import {
   type Lifecycle,
 } from '../../../machines/channel/lifecycle.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { list, table } from '../../common/text.ts';
 import type { Input, Output } from '../../sdk/client/client.ts';
@@ -18,13 +19,21 @@ import { CLOSES } from '../links.ts';
 import { renderClose } from '../render/channels.ts';
 import { fullNodeName } from '../render/names.ts';
 import { contributionFacts, renderBegunSplice } from '../render/splices.ts';
-import { readSplice } from '../splice-words.ts';
+import { isAll, readSplice } from '../splice-words.ts';
 import { satFromText } from '../verbs.ts';
 
+/** Lets the argument `amountSat` be the word `all`. */
+export const amountOrAll: Pick<MethodCommand, 'read' | 'arrange'> = {
+  read: { amountSat: (text, usual) => (isAll(text) ? text : usual(text)) },
+  arrange: (given) => (isAll(given.amountSat) ? { ...given, amountSat: undefined, all: true } : given),
+};
+
 export const open: CommandOf<'open'> = {
-  text: ({ channelId, fundingOutpoint, dualFunding, warning }, peers) =>
+  ...amountOrAll,
+  text: ({ channelId, amountSat, fundingOutpoint, dualFunding, warning }, peers) =>
     list({
       channel: channelId,
+      amount: amountSat === undefined ? undefined : formatSat(amountSat),
       funding: fundingOutpoint,
       peer: peers?.get(channelId),
       ...contributionFacts(dualFunding),
@@ -32,7 +41,7 @@ export const open: CommandOf<'open'> = {
     }),
   channelIds: ({ channelId }) => [channelId],
   peerName: fullNodeName,
-  fee: ({ amountSat, feeratePerKw }) => ({ action: 'open', amountSat, feeratePerKw }),
+  fee: ({ amountSat, all, utxos, feeratePerKw }) => ({ action: 'open', amountSat, all, utxos, feeratePerKw }),
   options: {
     wait: {
       help: 'Wait until the channel can be used',
@@ -53,9 +62,9 @@ export const openmany: CommandOf<'openmany'> = {
     return dualFunding === undefined ? opened : `${opened}\n\n${list({ ...contributionFacts(dualFunding), warning })}`;
   },
   arrange: withChannels,
-  fee({ channels, feeratePerKw }) {
+  fee({ channels, feeratePerKw, utxos }) {
     const amountSat = channels.reduce((sum, channel) => sum + channel.amountSat, 0n);
-    return { action: 'open', amountSat, numChannels: channels.length, feeratePerKw };
+    return { action: 'open', amountSat, numChannels: channels.length, feeratePerKw, utxos };
   },
   options: {
     wait: {
@@ -79,7 +88,7 @@ export const splice = (action: 'spliceIn' | 'spliceOut'): MethodCommand<Input<ty
   arrange: (given, { example }) => readSplice(given, satFromText, (message) => new UsageError(message, example)),
   fee(input) {
     const { channel, amountSat, address, all, feeratePerKw } = input as Input<'spliceOut'>;
-    return { action, channel, amountSat, address, all, feeratePerKw };
+    return { action, channel, amountSat, address, all, feeratePerKw, utxos: (input as Input<'spliceIn'>).utxos };
   },
   options: {
     wait: {

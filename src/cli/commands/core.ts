@@ -71,13 +71,13 @@ import {
   renderBalance,
   renderBump,
   renderEstimate,
+  renderFrozen,
   renderMerge,
   renderTransactions,
   renderUtxos,
   renderWithdrawal,
 } from '../render/wallet.ts';
-import { isAll } from '../splice-words.ts';
-import { close, open, openmany, splice } from './channels.ts';
+import { amountOrAll, close, open, openmany, splice } from './channels.ts';
 import {
   invoices,
   keysend,
@@ -135,14 +135,16 @@ export const coreCommands = [
       },
       balance: { text: renderBalance, brief: briefBalance },
       utxos: { text: renderUtxos },
+      freezeutxo: { text: renderFrozen },
+      unfreezeutxo: { text: renderFrozen },
       transactions: { text: renderTransactions, options: { csv } },
       withdraw: {
         text: renderWithdrawal,
         link: PAYS_ADDRESS,
-        read: { amountSat: (text, usual) => (isAll(text) ? text : usual(text)) },
-        arrange: (given) => (isAll(given.amountSat) ? { ...given, amountSat: undefined, all: true } : given),
-        fee: ({ address, amountSat, all, feeratePerKw }) => ({
+        ...amountOrAll,
+        fee: ({ address, amountSat, all, feeratePerKw, utxos }) => ({
           action: 'withdraw',
+          utxos,
           address,
           amountSat,
           all,

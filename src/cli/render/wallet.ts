@@ -16,7 +16,7 @@ function balanceText(
   { onchain, channels, risk }: Output<'balance'>,
   minor: (amountMsat: Msat) => string | undefined,
 ): string {
-  const isShort = onchain.reservedForFeesSat > onchain.confirmedSat;
+  const isShort = onchain.reservedForFeesSat > onchain.confirmedSat - (onchain.frozenSat ?? 0n);
   const balances = table(
     ['WHERE', 'AMOUNT'],
     [
@@ -25,6 +25,7 @@ function balanceText(
       ['on chain, unconfirmed', minor(toMsat(onchain.unconfirmedSat))],
       ['on chain, immature', minor(toMsat(onchain.immatureSat))],
       ['on chain, reserved', minor(toMsat(onchain.reservedSat))],
+      ['on chain, of which frozen', onchain.frozenSat === undefined ? undefined : formatSat(onchain.frozenSat)],
       ['channels, local', formatMsat(channels.localMsat)],
       ['channels, remote', formatMsat(channels.remoteMsat)],
       ['channels, in offered HTLCs', minor(channels.offeredHtlcsMsat)],
@@ -53,10 +54,20 @@ function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['on
   ];
 }
 
+export const renderFrozen = ({ frozenSat }: Output<'freezeutxo'>): string =>
+  frozenSat === 0n ? 'No UTXO is frozen.' : `Frozen in all: ${formatSat(frozenSat)}`;
+
 export function renderUtxos({ utxos }: Output<'utxos'>): string {
   return table(
-    ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'ADDRESS'],
-    utxos.map((utxo) => [utxo.outpoint, formatSat(utxo.amountSat), utxo.confirmations, utxo.reserved, utxo.address]),
+    ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'FROZEN', 'ADDRESS'],
+    utxos.map((utxo) => [
+      utxo.outpoint,
+      formatSat(utxo.amountSat),
+      utxo.confirmations,
+      utxo.reserved,
+      utxo.frozen ?? false,
+      utxo.address,
+    ]),
     'The on-chain wallet is empty; deposit bitcoin at an address from `runnel newaddress`.',
   );
 }

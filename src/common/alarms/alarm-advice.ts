@@ -1,10 +1,11 @@
 /** Advice for the owner of the node about each alarm of the core, in one line. */
 export const alarmAdvice = {
   /** The wallet has less than the fee reserve that it needs for force closes. */
-  fee_reserve_low: 'deposit funds to an address from `runnel newaddress`, preferably as several UTXOs',
+  fee_reserve_low:
+    'deposit funds to an address from `runnel newaddress`, preferably as several UTXOs, or unfreeze any frozen UTXOs',
   /** The wallet has too few confirmed UTXOs to pay the fee of a sweep or a fee bump. */
   no_fee_coins:
-    'deposit funds to an address from `runnel newaddress`: once they confirm, the node builds the transaction automatically',
+    'deposit funds to an address from `runnel newaddress`: once they confirm, the node builds the transaction automatically; unfreezing any frozen UTXOs helps at once',
   /** Confirming a transaction before its deadline would cost more than the transaction is worth. */
   fee_budget_exceeded:
     'no action is needed: the node waits for lower feerates; `runnel pending` shows the amounts and the deadlines',

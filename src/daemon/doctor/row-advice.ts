@@ -55,6 +55,8 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
     'do not sign or broadcast its PSBT unless `runnel channels` shows that its channels are awaiting the funding transaction',
   ],
   [/^(chain_tip|frozen_at|partial_block)$/, 'the node will not start again: close its channels before you stop it'],
+  [/^wallet_frozen$/, 'the UTXO may be spent: check `runnel utxos`, and freeze it again'],
+  [/^wallet_chosen$/, 'a fee bump of the transaction may add other UTXOs'],
   [/^wallet_/, WALLET],
   [
     /^(gossip_\w+|backup_copies|found_copies|liquidity|liquidity_nodes|sweeps|seen_commitments|rates|noted_shares|older_fees|jit_reservations)$/,

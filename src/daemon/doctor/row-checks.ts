@@ -84,6 +84,8 @@ const PLAIN: Readonly<Record<string, readonly string[]>> = {
   wallet_block_times: ['height'],
   wallet_cold_addresses: ['address_index'],
   wallet_cold_outputs: ['txid', 'output_index'],
+  wallet_chosen: ['txid'],
+  wallet_frozen: ['txid', 'output_index'],
   wallet_inputs: ['spent_txid', 'spent_index'],
   wallet_scripts: ['chain', 'address_index'],
   wallet_state: ['id'],

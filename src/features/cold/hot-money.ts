@@ -50,7 +50,7 @@ export function hotMoney(parts: HotParts): HotMoney {
 
 /** Returns what will be hot after all transactions that wait for a block. The rule plans by this. */
 export function hotMoneyAfterMoves(parts: HotParts): HotMoney {
-  const { confirmedSat, unconfirmedSat } = parts.wallet.balance();
+  const { confirmedSat, unconfirmedSat } = parts.wallet.balance({ withFrozen: true });
   const balances = openChannels(parts).map(
     ({ data, htlcs }) =>
       toSatFloor(balancesExcludingHtlcs(data, htlcs).localMsat) + (leadingSplice(data)?.contribution.amountSat ?? 0n),

@@ -131,7 +131,10 @@ export class MovePlanner {
     const inputSat = feeFor(INPUT_WEIGHT, maxFeeratePerKw);
     const coins = wallet
       .listUnspent()
-      .filter(({ confirmations, reserved, amountSat }) => confirmations > 0 && !reserved && amountSat > inputSat)
+      .filter(
+        ({ confirmations, reserved, frozen, amountSat }) =>
+          confirmations > 0 && !reserved && !frozen && amountSat > inputSat,
+      )
       .sort((a, b) => Number(b.amountSat - a.amountSat))
       .slice(0, MAX_COINS);
     const coinsSat = coins.reduce((sum, { amountSat }) => sum + amountSat, 0n);

@@ -9,7 +9,8 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
 import { packageOf, packagesOf } from '../../bitcoin/chain/packages.ts';
-import { WalletError, type Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { reasonForPeer } from '../../bitcoin/wallet/coin-control.ts';
+import { WalletError, type UtxoChoice, type Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { ungrouped } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
@@ -94,7 +95,7 @@ export class Funding {
    * Builds one transaction that funds all the requested channels, and reserves its inputs. `requests` is keyed by
    * channel index. Each channel receives the result in a later turn.
    */
-  fund(requests: ReadonlyMap<number, FundRequest>): void {
+  fund(requests: ReadonlyMap<number, FundRequest>, choice?: UtxoChoice): void {
     const { wallet, channels, submit } = this.#options;
     const outputs = [...requests.values()];
     try {
@@ -103,6 +104,7 @@ export class Funding {
         feeratePerKw: Math.max(...outputs.map(({ feeratePerKw }) => feeratePerKw)),
         needsChange: [...requests.keys()].some((index) => channels.get(index)?.data.isZeroConf === true),
         reference: referenceOf(requests.keys()),
+        choice,
       });
       const made = { type: 'fundingReady', transaction: transaction.toBuffer(), txid: transaction.getHash() } as const;
       for (const [place, channelIndex] of [...requests.keys()].entries())
@@ -112,15 +114,15 @@ export class Funding {
       // Remove the thousands separators from the numbers in `reason`. The text is also sent to the peer in an `error`
       // message, and must therefore be ASCII.
       for (const channelIndex of requests.keys())
-        submit(channelIndex, { type: 'fundingUnavailable', reason: ungrouped(error.message) });
+        submit(channelIndex, { type: 'fundingUnavailable', reason: ungrouped(reasonForPeer(error)) });
     }
   }
 
   /** Returns true if the wallet would have to spend unconfirmed change to fund the output. */
-  needsChange(output: Omit<FundRequest, 'type'>): boolean {
+  needsChange(output: Omit<FundRequest, 'type'>, choice?: UtxoChoice): boolean {
     const { wallet } = this.#options;
     const waiting = new Set(wallet.ownChange().map(({ txid }) => txid));
-    const request = { outputs: [output], feeratePerKw: output.feeratePerKw, reference: 'rehearsal' };
+    const request = { outputs: [output], feeratePerKw: output.feeratePerKw, reference: 'rehearsal', choice };
     try {
       const { transaction } = wallet.dryRun(() => wallet.fundTransaction(request));
       return transaction.ins.some(({ hash }) => waiting.has(displayTxid(hash)));

@@ -155,13 +155,13 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
       logger,
       randomBytes,
       peers,
-      needsChange: ({ amountSat, fundingFeeratePerKw: feeratePerKw }) =>
-        funding.needsChange({ amountSat, feeratePerKw, script: p2wsh(new Uint8Array()) }),
+      needsChange: ({ amountSat, fundingFeeratePerKw: feeratePerKw, choice }) =>
+        funding.needsChange({ amountSat, feeratePerKw, script: p2wsh(new Uint8Array()) }, choice),
       isZeroFeeWith: (nodeId) =>
         options.opensZeroFee === true &&
         relaysZeroFee(options) &&
         hasFeature(peers.features(nodeId), 'zero_fee_commitments'),
-      fund: (requests) => funding.fund(requests),
+      fund: (requests, choice) => funding.fund(requests, choice),
     }),
     accepter: new ChannelAccepter({
       ...opening,

@@ -90,7 +90,7 @@ export async function bookFaults(mesh: Mesh, cuts: number): Promise<string[]> {
     if (sumOf(entries.map(({ amountMsat }) => amountMsat)) !== whole.closingMsat)
       note('the entries are not the balance');
     overdrafts(entries).forEach(note);
-    const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance();
+    const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance({ withFrozen: true });
     const walletMsat = toMsat(confirmedSat + unconfirmedSat + reservedSat + immatureSat);
     const wallet = whole.accounts[0]!;
     if (wallet.notes.length === 0 && wallet.closingMsat !== walletMsat) note(`the wallet has ${walletMsat} msat`);

@@ -307,6 +307,8 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO doubted_channels VALUES (99, 'crashed', 100);
     INSERT INTO subsidies SELECT txid || ':0', 500, 100 ${coin};
     INSERT INTO seen_commitments SELECT txid || ':0', txid, raw FROM wallet_parents LIMIT 1;
+    INSERT INTO wallet_chosen SELECT txid ${coin};
+    INSERT INTO wallet_frozen SELECT txid, output_index ${coin};
     INSERT INTO wallet_reservations SELECT txid, output_index, 'withdrawal', 3 ${coin};
     INSERT INTO wallet_cold_outputs SELECT txid, 0, (SELECT min(script) FROM wallet_cold_addresses), 700, 100 ${coin};
     INSERT INTO htlc_attributions SELECT channel_index, direction, id_u64, zeroblob(920) FROM htlcs LIMIT 1;

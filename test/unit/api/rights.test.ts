@@ -66,6 +66,8 @@ describe('a token with limits', () => {
     const dangerous = [
       'withdraw',
       'consolidate',
+      'freezeutxo',
+      'unfreezeutxo',
       'bumpfee',
       'open',
       'spliceIn',

@@ -32,7 +32,7 @@ describe('a command line is completed with', () => {
 
   it('options, and the values of those that have a choice', async () => {
     expect(await fitting('payments', '--st')).toEqual(['--status']);
-    expect(await fitting('open', '--m')).toEqual(['--many']);
+    expect(await fitting('open', '--man')).toEqual(['--many']);
     expect(await fitting('open', '--many', '--pr')).toEqual(['--private']);
     expect(await fitting('payments', '--status', 's')).toEqual(['succeeded']);
     expect(await fitting('payments', '--status=s')).toEqual(['--status=succeeded']);

@@ -83,6 +83,15 @@ describe('what a verb asks the node', () => {
       { since: Date.UTC(2026, 11, 1), until: 1_795_000_000_123, channel: '103x1x0' },
     ],
     [['channels', '--state', 'normal', '--closed'], { state: 'normal', closed: true }],
+    [
+      ['setpolicy', '--inbound-base-msat', '-2sat', '--inbound-ppm', '-0.01%', '--forwarding', 'off'],
+      { inboundFeeBaseMsat: -2_000n, inboundFeeProportionalMillionths: -100, forwarding: 'off' },
+    ],
+    [
+      ['open', node, 'all', '--utxo', `${'ab'.repeat(32)}:0`, '--utxo', `${'CD'.repeat(32)}:1`],
+      { nodeId: node, all: true, utxos: [`${'ab'.repeat(32)}:0`, `${'cd'.repeat(32)}:1`] },
+    ],
+    [['freezeutxo', `${'ab'.repeat(32)}:0`], { utxos: [`${'ab'.repeat(32)}:0`] }],
     [['setpolicy', '--base-msat', '5', '--ppm', '6'], { feeBaseMsat: 5n, feeProportionalMillionths: 6 }],
     [
       ['setpolicy', '1x1x0', '--follow-balance', '--min-ppm', '10', '--max-ppm', '500'],
@@ -114,6 +123,8 @@ describe('what a verb asks the node', () => {
       ['setpolicy', '--follow-balance', '--min-ppm', '1', '--max-ppm', '2', '--ppm', '1'],
       '--ppm: expected no fixed fee together with followBalance',
     ],
+    [['setpolicy', '--inbound-ppm', '5'], 'could not pay a surcharge'],
+    [['open', node], 'either an amount or all'],
     [['setpolicy', '--max-ppm', '2'], '--follow-balance: needed with minPpm and maxPpm'],
     [['keysend', node, '-5'], 'Expected an amount in sat'],
     [['keysend', node, '1e3'], 'Expected an amount in sat'],

@@ -10,9 +10,8 @@ import { formatSat } from '../../../common/amounts.ts';
 import { OpenError, type OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError, hintOf, kindOf } from '../../errors.ts';
+import { FUNDING_SCRIPT, fundingFeeSat, termsOf } from './open-plan.ts';
 
-/** A funding output is P2WSH. */
-const FUNDING_SCRIPT = Uint8Array.of(0, 32, ...new Uint8Array(32));
 /** Each dry run reveals one limit: the balance, the fee reserve, the weight, or the fee of another input. */
 const MAX_DRY_RUNS = 5;
 
@@ -39,12 +38,29 @@ export async function connectAll({ peers }: ApiNode, nodeIds: readonly NodeId[])
 /** Adds a hint to the error of an opening if a dry run shows that the wallet cannot fund it, whatever else went wrong. */
 export function withFundingAdvice(node: ApiNode, requests: readonly OpenRequest[], error: unknown): unknown {
   if (!(error instanceof OpenError) || error.code !== 'open_failed' || hintOf(error) !== undefined) return error;
-  const advice = node.reserve.withNewChannels(requests.length, () => fundingAdvice(node, requests));
+  const advice = requests[0]?.choice
+    ? choiceAdvice(node, requests)
+    : node.reserve.withNewChannels(requests.length, () => fundingAdvice(node, requests));
   return advice === undefined ? error : withHint(error, advice);
 }
 
 const withHint = (error: OpenError, hint: string): ApiError =>
   new ApiError(kindOf(error), error.code, error.message, { details: error.details, hint });
+
+/** The reason that went to the peer names no UTXO. */
+function choiceAdvice(node: ApiNode, requests: readonly OpenRequest[]): string | undefined {
+  try {
+    fundingFeeSat(
+      node,
+      requests.map(({ amountSat }) => amountSat),
+      termsOf(requests),
+    );
+    return undefined;
+  } catch (error) {
+    if (error instanceof WalletError) return error.message;
+    throw error;
+  }
+}
 
 function fundingAdvice(node: ApiNode, requests: readonly OpenRequest[]): string | undefined {
   const { wallet, reserve, options } = node;
@@ -66,6 +82,7 @@ function fundingAdvice(node: ApiNode, requests: readonly OpenRequest[]): string 
     unconfirmed: unconfirmedSat,
     'reserved for other transactions': reservedSat,
     immature: immatureSat,
+    frozen: wallet.frozenSat(),
   })
     .filter(([, amountSat]) => amountSat > 0n)
     .map(([what, amountSat]) => `${formatSat(amountSat)} is ${what}`);

@@ -1,19 +1,22 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { isValidShutdownScript } from '../../../../machines/commitment/closing-transaction.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { NodeId } from '../../../../protocols/units.ts';
+import { sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import type { OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
 import { commitmentFeerate } from '../../../lightning/fees/feerates.ts';
 import type { Input, NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findPayee } from '../refs/find-node.ts';
+import { choiceOf } from '../refs/find-utxos.ts';
 import { awaitBroadcast } from './await-broadcast.ts';
 import { dualFundingView, lacksSignatures } from './dual-funding-views.ts';
 import { connectAll, withFundingAdvice } from './open-advice.ts';
+import { fundingFeeSat, largestChannel, termsOf } from './open-plan.ts';
 
 /** The number of blocks within which a funding transaction should confirm if the user names no feerate. */
 export const FUNDING_TARGET_BLOCKS = 6;
@@ -24,8 +27,17 @@ const UNSIGNED =
 
 /** The API's methods that open channels. */
 export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
-  const openmany = async (input: Input<'openmany'>) => {
-    const requests = await openRequests(node, input);
+  const open = async (requests: readonly OpenRequest[], maxTotalSat?: Sat) => {
+    if (requests[0]?.choice !== undefined || maxTotalSat !== undefined) {
+      const amountsSat = requests.map(({ amountSat }) => amountSat);
+      const totalSat = sumOf(amountsSat) + fundingFeeSat(node, amountsSat, termsOf(requests));
+      if (maxTotalSat !== undefined && totalSat > maxTotalSat) {
+        const message = `amount and fee would be ${formatSat(totalSat)}, more than the ${formatSat(maxTotalSat)} allowed`;
+        throw new ApiError('refused', 'total_exceeded', message, {
+          hint: 'nothing was opened; estimate the fee again',
+        });
+      }
+    }
     const opened = await node.opener.open(requests).catch((error: unknown) => {
       throw withFundingAdvice(node, requests, error);
     });
@@ -44,11 +56,16 @@ export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
   };
 
   return {
-    openmany,
-    async open({ nodeId, amountSat, ...more }) {
-      const { channels, ...common } = await openmany({ channels: [{ nodeId, amountSat }], ...more });
+    openmany: async (input) => open(await openRequests(node, input)),
+    async open({ nodeId, amountSat, all, maxTotalSat, ...more }) {
+      const asked = await openRequests(node, { channels: [{ nodeId, amountSat: amountSat ?? 0n }], ...more });
+      const largest = all === true ? largestChannel(node, termsOf(asked), asked[0]?.nodeId) : undefined;
+      const { channels, ...common } = await open(
+        asked.map((request) => ({ ...request, ...largest })),
+        maxTotalSat,
+      );
       const [{ nodeId: _, ...channel } = { nodeId, channelId: '', fundingOutpoint: '' }] = channels;
-      return { ...channel, ...common };
+      return { ...channel, ...common, ...(largest && { amountSat: largest.amountSat }) };
     },
   };
 }
@@ -56,7 +73,7 @@ export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
 /** Checks what the owner asks for, connects to the peers, and returns a request for each channel, in their order. */
 export async function openRequests(
   node: ApiNode,
-  { channels, feeratePerKw, zeroConf, closeTo, ...common }: Input<'openmany'>,
+  { channels, feeratePerKw, zeroConf, closeTo, utxos, ...common }: Input<'openmany'>,
 ): Promise<OpenRequest[]> {
   const { chain, opensPrivately = false } = node.options;
   if (common.public === true && common.private === true)
@@ -80,6 +97,7 @@ export async function openRequests(
     pushMsat: pushMsat ?? 0n,
     announce: !isPrivate,
     isZeroConf: zeroConf === true,
+    choice: choiceOf(utxos),
     ...promise,
     ...feerates,
   }));

@@ -12,7 +12,7 @@ import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { dustLimit, feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
-import { WalletError, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { WalletError, type UtxoChoice, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { SpliceError } from '../../../lightning/channels/splicing/own-utxos.ts';
@@ -21,15 +21,17 @@ import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
+import { choiceOf } from '../refs/find-utxos.ts';
 import { FUNDING_TARGET_BLOCKS } from './open-api.ts';
+import { FUNDING_SCRIPT } from './open-plan.ts';
 
 /** The API's methods that resize channels. */
 export function spliceApi(node: ApiNode): Pick<NodeApi, 'spliceIn' | 'spliceOut'> {
   return {
-    async spliceIn({ channel: ref, amountSat, feeratePerKw, maxTotalSat }) {
+    async spliceIn({ channel: ref, amountSat, feeratePerKw, maxTotalSat, utxos }) {
       const feerate = await spliceFeerate(node, feeratePerKw);
       const channel = findLiveChannel(node, ref, { preferOpen: true });
-      return begin(node, channel, planIn(node, channel, amountSat, feerate), maxTotalSat);
+      return begin(node, channel, planIn(node, channel, amountSat, feerate, choiceOf(utxos)), maxTotalSat);
     },
 
     async spliceOut({ channel: ref, amountSat, address, feeratePerKw, maxTotalSat, breakLease }) {
@@ -106,9 +108,6 @@ export interface PlannedSplice extends SplicePlan {
   readonly amountSat: Sat;
 }
 
-/** An example of the script of a funding output (P2WSH), for its length. */
-export const FUNDING_SCRIPT: Uint8Array = Uint8Array.of(0, 32, ...new Uint8Array(32));
-
 /** The funding output that a splice spends is one of its inputs. */
 const MAX_COINS = MAX_COUNT - 1;
 
@@ -123,6 +122,7 @@ export function planIn(
   channel: LiveChannel,
   givenSat: Sat | undefined,
   feeratePerKw: number,
+  choice?: UtxoChoice,
 ): PlannedSplice {
   const leastSat = dustLimit(FUNDING_SCRIPT);
   if (givenSat !== undefined && givenSat < leastSat)
@@ -131,8 +131,8 @@ export function planIn(
       'invalid_amount',
       `expected at least ${formatSat(leastSat)}, got ${formatSat(givenSat)}`,
     );
-  const amountSat = givenSat ?? maxOf(mostInSat(node, channel, feeratePerKw), leastSat);
-  const order = { kind: 'in', amountSat, feeratePerKw } as const;
+  const amountSat = givenSat ?? maxOf(mostInSat(node, channel, feeratePerKw, choice), leastSat);
+  const order = { kind: 'in', amountSat, feeratePerKw, choice } as const;
   try {
     const plan = node.splicer.preview(channel, order);
     const { length } = plan.contribution.inputs;
@@ -144,20 +144,25 @@ export function planIn(
   } catch (error) {
     // The wallet's own figures are those of a new channel, whose transaction is smaller.
     if (!(error instanceof WalletError) || !['insufficient_funds', 'fee_reserve'].includes(error.code)) throw error;
-    const sendableSat = mostInSat(node, channel, feeratePerKw);
+    const sendableSat = mostInSat(node, channel, feeratePerKw, choice);
     const kept = `the fee reserve of ${formatSat(node.wallet.feeReserve().neededSat)}`;
-    const message = `the wallet can add ${atMost(sendableSat)} now, after the fee and ${kept}`;
+    const message = `the ${choice ? 'chosen UTXOs' : 'wallet'} can add ${atMost(sendableSat)} now, after the fee and ${kept}`;
     throw node.wallet.reserve.explained(new WalletError('insufficient_funds', message, { sendableSat }));
   }
 }
 
-/** Returns what the confirmed UTXOs can add to a channel, after the fee and the fee reserve. */
-function mostInSat({ wallet, options }: ApiNode, { index }: LiveChannel, feeratePerKw: number): Sat {
-  const address = segwitAddress(FUNDING_SCRIPT, bitcoinNetwork(options.chainName));
+/** Returns what the confirmed or the chosen UTXOs can add to a channel, after the fee and the fee reserve. */
+function mostInSat(
+  { wallet }: ApiNode,
+  { index }: LiveChannel,
+  feeratePerKw: number,
+  choice: UtxoChoice | undefined,
+): Sat {
   try {
     const { transaction, outputIndexes } = wallet.dryRun(() => {
-      if (wallet.reserve.htlcNeedSat(index) > 0n) wallet.reserveUtxos(wallet.reserve.keptUtxos(), 'kept for HTLCs');
-      return wallet.buildSend({ address, amountSat: 'all', feeratePerKw, reference: 'estimate' });
+      if (choice === undefined && wallet.reserve.htlcNeedSat(index) > 0n)
+        wallet.reserveUtxos(wallet.reserve.keptUtxos(), 'kept for HTLCs');
+      return wallet.fundAll(FUNDING_SCRIPT, { feeratePerKw, reference: 'estimate', choice });
     });
     const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
     return maxOf(sentSat - feeFor(SHARED_INPUT_WEIGHT, feeratePerKw), 0n);

@@ -25,7 +25,12 @@ export const BUMP_TARGET_BLOCKS = 2;
  * own transactions, and for a mutual close that cannot be replaced. Throws the reason if the fee cannot be raised, with
  * what helps.
  */
-export async function raiseFee(node: ApiNode, txid: DisplayTxid, feeratePerKw?: number): Promise<Output<'bumpfee'>> {
+export async function raiseFee(
+  node: ApiNode,
+  txid: DisplayTxid,
+  feeratePerKw?: number,
+  mayAddUtxos = false,
+): Promise<Output<'bumpfee'>> {
   const feerate = feeratePerKw ?? (await node.options.chain.feeratePerKw(BUMP_TARGET_BLOCKS));
   checkFeerate(feerate);
   await checkRelayed(node.options.chain, feeratePerKw);
@@ -51,15 +56,20 @@ export async function raiseFee(node: ApiNode, txid: DisplayTxid, feeratePerKw?: 
   const replacement = await replaceClose(node, txid, feerate);
   if (replacement !== undefined) return replacement;
   checkBumpable(node, txid);
-  const bump = bumpedByWallet(node, txid, feerate);
+  const bump = bumpedByWallet(node, txid, feerate, mayAddUtxos);
   const { kind, bumpedTxid, feeSat, transaction } = bump;
   const more = await broadcastBooked(node, transaction, () => node.wallet.undoBump(bump));
   return { txid: bump.txid, kind, bumpedTxid, feeSat, rawTransaction: transaction.toHex(), ...more };
 }
 
-function bumpedByWallet({ wallet, channels }: ApiNode, txid: DisplayTxid, feeratePerKw: number): FeeBump {
+function bumpedByWallet(
+  { wallet, channels }: ApiNode,
+  txid: DisplayTxid,
+  feeratePerKw: number,
+  mayAddUtxos: boolean,
+): FeeBump {
   try {
-    return wallet.bumpTransaction(txid, feeratePerKw);
+    return wallet.bumpTransaction(txid, feeratePerKw, undefined, mayAddUtxos);
   } catch (error) {
     const funded = [...channels.all()].find(
       ({ data: { funding } }) => funding !== undefined && displayTxid(funding.txid) === txid,

@@ -168,6 +168,10 @@ export const MOVES = [
   move('spliceWith', { ...opening, way, sat: z.union([sat, capacitySat, oneOf('all')]) }, 3, ...OPENING),
   move('bumpfee', { owner, percent: maybe(percent, 70) }, 3, ...OPENING, 'splices', 'cold'),
   move('consolidate', { owner, percent: maybe(percent, 70) }, 1, ...OPENING, 'cold'),
+  // `nth` picks a UTXO. A frozen one is unfrozen.
+  move('freezeUtxo', { owner, nth: whole(0, 5) }, 2, ...OPENING, 'cold'),
+  move('openWithUtxo', { owner, peer: owner, nth: maybe(whole(0, 5), 60) }, 3, 'dual funding', 'zeroConf'),
+  move('setPolicy', { owner, discountPpm: whole(0, 1_000_000), forwarding: oneOf('on', 'on', 'off') }, 1, ...OPENING),
   move('openStream', opening, 12, 'streams'),
   move('payStream', { owner, sat, count: whole(1, 10) }, 12, 'streams'),
   move('closeStream', { owner }, 4, 'streams'),

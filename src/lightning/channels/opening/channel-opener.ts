@@ -9,6 +9,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../../protocols/units.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import type { UtxoChoice } from '../../../bitcoin/wallet/types.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
@@ -43,6 +44,8 @@ export interface OpenRequest {
    * have no UTXOs for CPFP.
    */
   readonly isSold?: boolean;
+  /** The UTXOs of the funding transaction. All channels of a batch have the same choice. */
+  readonly choice?: UtxoChoice | undefined;
   /** Our upfront shutdown script. */
   readonly closeTo?: Uint8Array;
   /** The feerate of the funding transaction. All channels of a batch have the same feerate. */
@@ -68,7 +71,7 @@ export interface ChannelOpenerOptions {
    * Asks the wallet to fund several channels with one transaction. `requests` is keyed by channel index. Each channel
    * receives the result in a later turn.
    */
-  readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
+  readonly fund: (requests: ReadonlyMap<number, FundRequest>, choice?: UtxoChoice) => void;
   /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
@@ -121,6 +124,8 @@ export class ChannelOpener {
    * support both the v1 and the v2 opening protocol.
    */
   readonly #lastOpenings = new Map<NodeId, Promise<unknown>>();
+  /** Like the channel itself, a choice is in memory only until the funding transaction is built. */
+  readonly #choices = new WeakMap<LiveChannel, UtxoChoice | undefined>();
 
   constructor(options: ChannelOpenerOptions) {
     this.#options = options;
@@ -164,11 +169,16 @@ export class ChannelOpener {
     if (offline.length > 0) throw offlineError(offline);
     const channels = requests.map((request) => this.#create(request));
     this.#begin(channels, caller);
-    for (const [position, { index: channelIndex }] of channels.entries()) {
-      const { pushMsat = 0n } = requests[position] ?? {};
-      turn.dispatch({ to: 'channel', channelIndex, event: { type: 'open', pushMsat } });
+    for (const [position, channel] of channels.entries()) {
+      const { pushMsat = 0n, choice } = requests[position] ?? {};
+      this.#choices.set(channel, choice);
+      turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'open', pushMsat } });
     }
     return channels;
+  }
+
+  choiceFor(channel: LiveChannel): UtxoChoice | undefined {
+    return this.#choices.get(channel);
   }
 
   /**
@@ -318,13 +328,14 @@ export class ChannelOpener {
   #perform(batch: Batch, effect: BatchEffect, turn: Turn | undefined): void {
     const { dispatcher, logger } = this.#options;
     const { fundOutside: fund = this.#options.fund } = batch;
+    const choice = batch.channels[0] && this.choiceFor(batch.channels[0]);
     switch (effect.type) {
       case 'fund':
-        if (batch.approve === undefined) return fund(effect.requests);
+        if (batch.approve === undefined) return fund(effect.requests, choice);
         batch.cancelTimer();
         batch.approve([...effect.requests.values()], () => {
           this.#awaitPeers(batch);
-          fund(effect.requests);
+          fund(effect.requests, choice);
         });
         return;
       case 'complete':

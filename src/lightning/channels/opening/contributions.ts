@@ -10,7 +10,8 @@ import type { Fault } from '../../../../machines/interactive/rules.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { reasonForPeer } from '../../../bitcoin/wallet/coin-control.ts';
+import { WalletError, type UtxoChoice, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
@@ -51,6 +52,8 @@ export interface ContributionsOptions {
   readonly peerLog: PeerLog;
   readonly channelPolicy: ChannelPolicy;
   readonly contributions?: ContributionRule | undefined;
+  /** Returns the UTXOs that are to fund a channel that we open, if they were chosen. */
+  readonly choiceFor?: (channel: LiveChannel) => UtxoChoice | undefined;
 }
 
 /**
@@ -209,12 +212,13 @@ export class Contributions {
     if (!isLive()) throw refused('the open was aborted');
     try {
       const commonWeight = openingWeight(channel.data.isOpener);
-      const contribution = selectUtxos(wallet, channel, { amountSat, feeratePerKw, commonWeight });
+      const choice = this.#options.choiceFor?.(channel);
+      const contribution = selectUtxos(wallet, channel, { amountSat, feeratePerKw, commonWeight, choice });
       taken?.();
       return await withParents(contribution, wallet, chain);
     } catch (error) {
       if (isLive()) wallet.release(spliceReference(channel.index));
-      throw error;
+      throw error instanceof WalletError && error.code === 'utxo_unavailable' ? refused(reasonForPeer(error)) : error;
     }
   }
 }

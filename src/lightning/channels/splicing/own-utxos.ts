@@ -8,7 +8,7 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { UtxoChoice, Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import { FUNDING_WEIGHT, spliceIn } from './splice-plans.ts';
@@ -58,6 +58,7 @@ export interface UtxoRequest {
   readonly feeratePerKw: number;
   /** The weight that we pay for in addition to our own inputs and outputs. */
   readonly commonWeight: number;
+  readonly choice?: UtxoChoice | undefined;
 }
 
 /**
@@ -65,7 +66,7 @@ export interface UtxoRequest {
  * funding a new channel. Throws `SpliceError` or `WalletError`.
  */
 export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoRequest): Contribution {
-  const { amountSat, feeratePerKw, commonWeight } = request;
+  const { amountSat, feeratePerKw, commonWeight, choice } = request;
   const { local, remote } = negotiated(channel.data);
   const { scriptPubkey: script } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);
   const waiting = wallet.ownChange();
@@ -75,6 +76,8 @@ export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoR
     outputs: [{ script, amountSat: amountSat + moreSat }],
     feeratePerKw,
     reference: spliceReference(channel.index),
+    // The wallet need not note the choice, since an RBF attempt of a contribution never adds inputs.
+    choice: choice && { utxos: choice.utxos, isByOwner: false },
   });
   const name = channel.data.openingAttempts === undefined ? 'splice' : 'dual-funded open';
   const inputs = wallet.utxosSpentBy(transaction).flatMap((coin, place) => {
@@ -83,8 +86,14 @@ export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoR
     // Refuse to spend unconfirmed change, for two reasons. The peer may require confirmed inputs
     // (BOLT 2, "The splice_ack Message"). Also, the splice would become invalid if its unconfirmed parent were
     // replaced.
-    if (waiting.some((each) => each.txid === displayTxid(txid)))
-      throw refused(`a ${name} can spend only confirmed UTXOs, but this amount needs unconfirmed change`);
+    if (waiting.some((each) => each.txid === displayTxid(txid))) {
+      // The reason of a failed open goes to the peer, so only that of a splice names the UTXO.
+      const isNamed = choice !== undefined && name === 'splice';
+      const why = isNamed
+        ? `${displayTxid(txid)}:${outputIndex} is unconfirmed`
+        : 'this amount needs unconfirmed change';
+      throw refused(`a ${name} can spend only confirmed UTXOs, but ${why}`);
+    }
     const path = { chain: coin.chain, index: coin.index };
     return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
   });

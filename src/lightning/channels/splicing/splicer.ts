@@ -15,7 +15,7 @@ import { maxOf, type Sat } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import type { Outpoint } from '../../../bitcoin/wallet/records.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
-import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { UtxoChoice, Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
@@ -48,7 +48,7 @@ import { whyNotReplaceable } from './splice-progress.ts';
 
 /** The owner's request for a splice-in, a splice-out, or an RBF attempt for the pending splice. */
 export type SpliceOrder = { readonly feeratePerKw: number } & (
-  | { readonly kind: 'in'; readonly amountSat: Sat }
+  | { readonly kind: 'in'; readonly amountSat: Sat; readonly choice?: UtxoChoice | undefined }
   | { readonly kind: 'out'; readonly output: Output; readonly isAll?: boolean }
   | { readonly kind: 'replace' }
 );
@@ -91,9 +91,11 @@ export const SIGNING_MINUTES = 30;
 
 const UNDER_WAY = 'the funding transaction is being negotiated: try again in a minute';
 
-/** Returns whether all our inputs to the latest splice attempt are still confirmed, unspent and unreserved. */
+/** Returns whether all our inputs to the latest splice attempt are still confirmed, unspent, unreserved and not frozen. */
 export function areUtxosFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
-  const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
+  const free = wallet
+    .listUnspent()
+    .filter(({ reserved, frozen, confirmations }) => !reserved && !frozen && confirmations > 0);
   return utxosOf(data).every(({ txid, outputIndex }) =>
     free.some((coin) => coin.txid === txid && coin.outputIndex === outputIndex),
   );

@@ -13,10 +13,11 @@ import { DialogButton, Result, Step } from '../ui/dialog.tsx';
 import { Facts } from '../ui/panel.tsx';
 import { Loaded, Warnings } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
-import { satField, optionalMsat } from './fields.ts';
+import { listField, satField, optionalMsat } from './fields.ts';
 import { openingQuote } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 import { warned } from './spending.ts';
+import { UtxosField } from './wallet-actions.tsx';
 
 const NodeField = () =>
   isPlayground.value ? (
@@ -41,6 +42,7 @@ export function OpenChannel(props: {
   readonly class?: string;
 }) {
   const { client, name, button = 'Open channel' } = props;
+  const isAll = useSignal(false);
   return (
     <SpendAction
       client={client}
@@ -50,7 +52,8 @@ export function OpenChannel(props: {
       class={props.class}
       quote={async (fields) => {
         const terms = {
-          amountSat: satField(fields, 'amountSat'),
+          ...(fields.all === undefined ? { amountSat: satField(fields, 'amountSat') } : { all: true }),
+          ...(listField(fields, 'utxos') && { utxos: listField(fields, 'utxos') }),
           pushMsat: optionalMsat(fields, 'pushSat'),
           ...(fields.visibility && { private: fields.visibility === 'private' }),
         };
@@ -59,13 +62,23 @@ export function OpenChannel(props: {
       }}
     >
       {props.nodeId === undefined && <NodeField />}
-      <Field
-        name="amountSat"
-        label="Capacity in sat"
-        inputMode="numeric"
-        required
-        hint="Funded from the on-chain wallet. It becomes your local balance."
-      />
+      {!isAll.value && (
+        <Field
+          name="amountSat"
+          label="Capacity in sat"
+          inputMode="numeric"
+          required
+          hint="Funded from the on-chain wallet. It becomes your local balance."
+        />
+      )}
+      {!isForeign(client) && (
+        <>
+          <Check name="all" state={isAll}>
+            Use all but the fee reserve
+          </Check>
+          <UtxosField />
+        </>
+      )}
       <Field
         name="pushSat"
         label="Push amount in sat"

@@ -94,7 +94,7 @@ export const feeText = (feeSat: string, feeratePerKw: number | undefined): strin
 
 export async function withdrawalQuote(
   client: NodeClient,
-  terms: Pick<Input<'withdraw'>, 'address' | 'amountSat' | 'all' | 'feeratePerKw'>,
+  terms: Pick<Input<'withdraw'>, 'address' | 'amountSat' | 'all' | 'feeratePerKw' | 'utxos'>,
 ): Promise<Quote> {
   const estimate = await client.call('estimatefee', { action: 'withdraw', ...terms });
   const { amountSat, feeSat, feeratePerKw = terms.feeratePerKw } = estimate;
@@ -115,13 +115,16 @@ export async function withdrawalQuote(
 }
 
 export async function openingQuote(client: NodeClient, name: string, terms: Input<'open'>): Promise<Quote> {
-  const { amountSat, pushMsat } = terms;
-  const estimate = isForeign(client) ? undefined : await client.call('estimatefee', { action: 'open', amountSat });
-  const { feeSat, feeratePerKw, reserveWarning } = estimate ?? {};
+  const { all, utxos, pushMsat } = terms;
+  const question = { action: 'open', amountSat: terms.amountSat, all, utxos } as const;
+  const estimate = isForeign(client) ? undefined : await client.call('estimatefee', question);
+  const { amountSat = terms.amountSat, feeSat, feeratePerKw, reserveWarning } = estimate ?? {};
+  // A deposit after the estimate must not go into the channel too.
+  const limit = all && { maxTotalSat: (BigInt(amountSat ?? 0) + BigInt(feeSat ?? 0)).toString() };
   const total = satText(satToMsat(amountSat) + satToMsat(feeSat)) + (feeSat === undefined ? ' plus the fee' : '');
   return {
     method: 'open',
-    input: { ...terms, feeratePerKw, ...newKey(client) },
+    input: { ...terms, ...limit, feeratePerKw, ...newKey(client) },
     facts: {
       Peer: name,
       Capacity: satText(satToMsat(amountSat)),

@@ -7,11 +7,11 @@ import { ApiFailure } from '../api/failure.ts';
 import type { Input, NodeClient, Output } from '../api/types.ts';
 import { satText } from '../lib/text.ts';
 import { Check, Field } from '../ui/action.tsx';
-import { feerateField, optionalText, quoteOfLink, satField, type Fields } from './fields.ts';
+import { feerateField, listField, optionalText, quoteOfLink, satField, type Fields } from './fields.ts';
 import { feeText, highFee } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 import { newKey, type Quote } from './spending.ts';
-import { AmountOrAll } from './wallet-actions.tsx';
+import { AmountOrAll, UtxosField } from './wallet-actions.tsx';
 
 interface Props {
   readonly client: NodeClient;
@@ -27,21 +27,33 @@ const Feerate = () => (
 
 const termsOf = (channel: string, fields: Fields): Input<'spliceIn'> => ({
   channel,
+  ...(listField(fields, 'utxos') && { utxos: listField(fields, 'utxos') }),
   feeratePerKw: feerateField(fields),
   ...(fields.all === undefined ? { amountSat: satField(fields, 'amountSat') } : { all: true }),
 });
 
 /** Returns the estimate, and the input that keeps to it. Payments move the most that can leave, so `all` is not passed on. */
-async function estimated(client: NodeClient, action: 'spliceIn' | 'spliceOut', terms: Input<'spliceOut'>) {
-  const { channel, address, amountSat: asked, all, feeratePerKw: named } = terms;
-  const question = { action, channel, address, amountSat: asked, all, feeratePerKw: named };
+async function estimated(
+  client: NodeClient,
+  action: 'spliceIn' | 'spliceOut',
+  terms: Input<'spliceOut'> & Input<'spliceIn'>,
+) {
+  const { channel, address, amountSat: asked, all, feeratePerKw: named, utxos } = terms;
+  const question = { action, channel, address, amountSat: asked, all, feeratePerKw: named, utxos };
   const estimate = await client.call('estimatefee', question);
   const { amountSat, feeSat, feeratePerKw = named } = estimate;
   const totalSat = BigInt(amountSat) + BigInt(feeSat);
   return {
     estimate,
     totalSat,
-    input: { channel, amountSat, feeratePerKw, maxTotalSat: totalSat.toString(), ...newKey(client) },
+    input: {
+      channel,
+      amountSat,
+      feeratePerKw,
+      maxTotalSat: totalSat.toString(),
+      ...(utxos && { utxos }),
+      ...newKey(client),
+    },
     costs: { Amount: sats(amountSat), 'On-chain fee': feeText(feeSat, feeratePerKw) },
     warnings: [estimate.reserveWarning, highFee(satToMsat(feeSat), satToMsat(amountSat))],
   };
@@ -69,6 +81,7 @@ export function SpliceIn({ client, channel, peerName }: Props) {
     >
       <p>The amount moves from the on-chain wallet into the channel. Payments continue while the splice confirms.</p>
       <AmountOrAll all="Add all but the fee reserve" />
+      <UtxosField />
       <Feerate />
     </SpendAction>
   );

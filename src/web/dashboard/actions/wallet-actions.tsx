@@ -12,7 +12,7 @@ import { Scannable } from '../ui/code.tsx';
 import { DialogButton, Result } from '../ui/dialog.tsx';
 import { Loaded } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
-import { feerateField, quoteOfLink, satField } from './fields.ts';
+import { feerateField, listField, quoteOfLink, satField } from './fields.ts';
 import { withdrawalQuote } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 
@@ -77,6 +77,7 @@ export function Withdraw({ client }: { readonly client: NodeClient }) {
         return quoteOfLink(typed, address, 'chain', (fields) =>
           withdrawalQuote(client, {
             address,
+            utxos: listField(fields, 'utxos'),
             feeratePerKw: feerateField(fields),
             ...(all === undefined ? { amountSat: satField(fields, 'amountSat') } : { all: true }),
           }),
@@ -85,10 +86,15 @@ export function Withdraw({ client }: { readonly client: NodeClient }) {
     >
       <Field name="address" label="Bitcoin address" required />
       <AmountOrAll all="Send all but the fee reserve" />
+      <UtxosField />
       <Field name="feerate" label="Feerate in sat/vB" inputMode="decimal" hint="If empty: an estimate for 6 blocks." />
     </SpendAction>
   );
 }
+
+export const UtxosField = () => (
+  <Field name="utxos" label="UTXOs to spend" hint="Outpoints from the wallet's list. If empty: the node chooses." />
+);
 
 /** `all` is the label of the checkbox. */
 export function AmountOrAll({ all }: { readonly all: string }) {

@@ -102,7 +102,7 @@ async function disconnect(
 }
 
 async function open({ driver, names, title }: Adapter, input: Input<'open'>): Promise<Output<'open'>> {
-  const { amountSat: fundingSat, pushMsat = 0n, private: isPrivate = false } = input;
+  const { amountSat: fundingSat = 0n, pushMsat = 0n, private: isPrivate = false } = input;
   const fundingTxid = await driver.open({ nodeId: await names.node(input.nodeId), fundingSat, pushMsat, isPrivate });
   let opened: Channel | undefined;
   await waitUntil(`${title} lists its new channel`, SHOW_TIMEOUT_MS, async () => {

@@ -17,6 +17,7 @@ const FUNDING_WEIGHT = 612;
 type Ordered = { readonly rawTransaction: string; readonly feeSat: Sat };
 const KINDS = [
   ...(['open', 'openZeroConf', 'openByPsbt', 'close', 'spliceWith', 'bumpfee', 'consolidate'] as const),
+  ...(['freezeUtxo', 'openWithUtxo', 'setPolicy'] as const),
   ...(['openStream', 'payStream', 'closeStream'] as const),
 ];
 type Command = Action<(typeof KINDS)[number]>;
@@ -57,6 +58,18 @@ export class Commands {
           private: true,
         };
         return owner.ask((api) => api.open({ nodeId, zeroConf: move.kind === 'openZeroConf', feeratePerKw, ...terms }));
+      }
+      case 'openWithUtxo': {
+        const utxo = move.nth === undefined ? undefined : await nthUtxo(owner, move.nth);
+        return owner.ask((api) => api.open({ nodeId, all: true, utxos: utxo && [utxo.outpoint], private: true }));
+      }
+      case 'freezeUtxo': {
+        const utxo = await nthUtxo(owner, move.nth);
+        return utxo && owner.ask((api) => api[utxo.frozen ? 'unfreezeutxo' : 'freezeutxo']({ utxos: [utxo.outpoint] }));
+      }
+      case 'setPolicy': {
+        const policy = { inboundFeeProportionalMillionths: 0 - move.discountPpm, forwarding: move.forwarding };
+        return owner.ask((api) => api.setpolicy(policy));
       }
       case 'openByPsbt':
         return this.#openByPsbt(owner, peer, move, feeratePerKw);
@@ -129,6 +142,11 @@ export class Commands {
     };
     return owner.ask((api) => Promise.all(Array.from({ length: count }, () => api.paystream(payment))));
   }
+}
+
+async function nthUtxo(owner: Owner, nth: number) {
+  const { utxos = [] } = (await owner.ask((api) => api.utxos({}))) ?? {};
+  return utxos[nth % utxos.length];
 }
 
 /** A second `close` raises the fee by a child of whichever transaction ends the channel. BIP 69 puts the anchors first. */

@@ -104,7 +104,7 @@ function firstShareMsat(end: ChannelEnd): bigint {
 }
 
 function walletFaults(node: MeshNode, coins: readonly Coin[]): string[] {
-  const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance();
+  const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance({ withFrozen: true });
   const actualSat = confirmedSat + unconfirmedSat + reservedSat + immatureSat;
   const expectedSat = totalSat(coins.filter(({ owner, spentBy }) => owner === node && spentBy === undefined));
   return actualSat === expectedSat

@@ -20,6 +20,7 @@ export function Figures({ overview }: { readonly overview: Output<'overview'> })
       confirmed: satToMsat(onchain.confirmedSat),
       unconfirmed: satToMsat(onchain.unconfirmedSat),
       immature: satToMsat(onchain.immatureSat),
+      'of which frozen': satToMsat(onchain.frozenSat),
       'fee reserve': satToMsat(onchain.reservedForFeesSat),
     },
     Pending: {

@@ -13,6 +13,7 @@ import { Warnings } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { Listing } from '../payments/listing.tsx';
+import { Utxos } from './utxos.tsx';
 
 /** The wallet has no event for a transaction that waits for a block. */
 const REFRESH_MS = 3_000;
@@ -29,6 +30,7 @@ export function Wallet() {
         <>
           <Deposit client={client} />
           <Withdraw client={client} />
+          <Utxos client={client} />
         </>
       }
       head={[
@@ -61,13 +63,14 @@ function Balance({ client }: { readonly client: NodeClient }) {
   useLayoutEffect(() => onActionEnded(() => loader.invalidate()), [loader]);
   // The list below says why the node does not answer.
   if (loader.data.value === undefined) return null;
-  const { confirmedSat, unconfirmedSat, reservedForFeesSat, warning } = loader.data.value.onchain;
+  const { confirmedSat, unconfirmedSat, frozenSat, reservedForFeesSat, warning } = loader.data.value.onchain;
   return (
     <div class="panel stack balance">
       <Facts
         pairs={{
           Confirmed: <Sat msat={satToMsat(confirmedSat)} />,
           Unconfirmed: <Sat msat={satToMsat(unconfirmedSat)} />,
+          'Of which frozen': frozenSat && <Sat msat={satToMsat(frozenSat)} />,
           'Fee reserve': <Sat msat={satToMsat(reservedForFeesSat)} />,
         }}
       />
