@@ -39,8 +39,10 @@ async function simulate(...args: string[]) {
   return { status, ...printed };
 }
 
+/** In about half of the seeds, a peer returns a rebalance over the wrong channel. */
+const MORE: Record<string, number> = { routing: 4 };
 /** The scenarios of jamming take seconds each, and their seeds differ little. */
-const seedsOf = (name: string): number => (name.startsWith('jam-') ? Number(SEEDS > 1) : SEEDS);
+const seedsOf = (name: string): number => (name.startsWith('jam-') ? Number(SEEDS > 1) : SEEDS * (MORE[name] ?? 1));
 
 describe.each(Object.keys(shippedScenarios).filter(seedsOf))(
   'the shipped scenario %s',

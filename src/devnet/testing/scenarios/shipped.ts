@@ -38,6 +38,26 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     length: [15, 40],
     expect: { calm: true },
   },
+  routing: {
+    description: 'Rebalances, given routes and AMP over parallel channels, amid traffic, new fees, splices and kills',
+    topology: {
+      nodes: line.nodes,
+      channels: [...line.channels, ['bob', 'alice'], ['alice', 'bob'], ['carol', 'alice']],
+    },
+    workload: {
+      rebalance: 30,
+      sendRoutes: 10,
+      sendAmp: 10,
+      pay: { weight: 15, amountMsat: ['1000 sat', '400000 sat'] },
+      setPolicy: 6,
+      splice: 3,
+      mine: { weight: 4, atMost: 8 },
+    },
+    faults: { killAt: 8, failCommit: 3, restart: 2, start: 14, flap: 4 },
+    length: [25, 45],
+    maxDelayMs: [2, 20, 200],
+    finalityBlocks: 6,
+  },
   openings: {
     description: 'Channels are opened, used and closed amid cuts, kills and reorgs',
     topology: pair,

@@ -1,5 +1,6 @@
 /** Says what must hold in every mesh that has come to rest. */
 import { channelFaults, pairUp } from './invariants/channels.ts';
+import { circleFaults } from './invariants/circles.ts';
 import { moneyFaults } from './invariants/money.ts';
 import { paymentFaults } from './invariants/payments.ts';
 import type { Mesh } from './mesh.ts';
@@ -18,6 +19,7 @@ export function faultsOf(mesh: Mesh): string[] {
     ...channels.faults,
     ...channels.pairs.flatMap((channel) => channelFaults(channel, mesh.allowsHardship)),
     ...paymentFaults(mesh, channels),
+    ...circleFaults(mesh, channels),
     ...moneyFaults(mesh, channels),
   ];
 }

@@ -25,16 +25,19 @@ const some = <Case>(cases: readonly Case[], every = EVERY): Case[] =>
 const hasReceipt = ({ closing, fate }: Pick<EndingCase, 'closing' | 'fate'>): boolean =>
   fate !== 'fulfilled after' && !(closing === 'mutual' && fate.includes('fulfilled'));
 
-describe.each(['crashes', 'openings', 'sweeps', 'closes', 'splices'])('the books after the scenario %s', (name) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))('add up with seed %i', async (seed) => {
-    const scenario = scenarioSchema.parse(shippedScenarios[name]);
-    let found = ['the books were not read'];
-    const { faults } = await play(scenario, planOf(scenario, seed), {
-      inspect: async ({ host }) => void (found = await bookFaults(host!.simulation, CUTS)),
+describe.each(['crashes', 'openings', 'sweeps', 'closes', 'splices', 'routing'])(
+  'the books after the scenario %s',
+  (name) => {
+    it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))('add up with seed %i', async (seed) => {
+      const scenario = scenarioSchema.parse(shippedScenarios[name]);
+      let found = ['the books were not read'];
+      const { faults } = await play(scenario, planOf(scenario, seed), {
+        inspect: async ({ host }) => void (found = await bookFaults(host!.simulation, CUTS)),
+      });
+      expect([...faults, ...found]).toEqual([]);
     });
-    expect([...faults, ...found]).toEqual([]);
-  });
-});
+  },
+);
 
 describe.each(closings)('the books of a channel that ended (%s)', (closing) => {
   it.each(some(casesOf(closing).filter(hasReceipt)).map((end) => [nameOf(end), end] as const))(
