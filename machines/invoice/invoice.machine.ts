@@ -3,6 +3,7 @@ import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
 import { stepsOf, type ActorContext } from '../payment/stepping.ts';
+import { hasWrongShares } from './amp.ts';
 import type { InvoiceData, InvoiceEffect, InvoiceEvent, InvoicePart, PartArrived } from './invoice.ts';
 import {
   completesSet,
@@ -40,6 +41,9 @@ function receivedAfter({ parts, receivedMsat = 0n }: InvoiceData, { htlc, isPaid
   return isPaid ? receivedMsat : receivedMsat - amountMsat;
 }
 
+const takenAfter = ({ taken }: InvoiceData, { htlc, isPaid }: Ended): InvoiceData['taken'] =>
+  isPaid ? taken : taken?.map((part) => (isSame(part, htlc) ? { isLost: true, ...part } : part));
+
 const noParts = { parts: [], totalMsat: undefined, deadlineMs: undefined } as const;
 const failAll = (parts: readonly InvoicePart[], failure: (part: InvoicePart) => FailureMessage) => ({
   data: noParts,
@@ -50,8 +54,9 @@ const contradicts = ({ totalMsat }: InvoiceData, event: PartArrived): boolean =>
   totalMsat !== undefined && totalMsat !== totalMsatOf(event);
 
 /**
- * Collects the parts of an invoice or keysend payment until the full amount has arrived. The parts are then either all
- * fulfilled or all failed (BOLT 4, "Basic Multi-Part Payments"). For a hold invoice, the user chooses the outcome.
+ * Collects the parts of an invoice, a keysend payment or an AMP set until the full amount has arrived. The parts are then
+ * either all fulfilled or all failed (BOLT 4, "Basic Multi-Part Payments"). For a hold invoice, the user chooses the
+ * outcome.
  */
 export const invoiceMachine = setup({
   types: {
@@ -65,6 +70,8 @@ export const invoiceMachine = setup({
       event.type === 'partArrived' && partFailure(context.data, event) !== undefined,
     contradictsTotal: ({ context, event }) => event.type === 'partArrived' && contradicts(context.data, event),
     completesSet: ({ context, event }) => event.type === 'partArrived' && completesSet(context.data, event),
+    hasWrongShares: ({ context: { data }, event }) =>
+      event.type === 'partArrived' && completesSet(data, event) && hasWrongShares([...data.parts, event.part]),
     completesHeldSet: ({ context, event }) =>
       event.type === 'partArrived' && context.data.isHold && completesSet(context.data, event),
     isTooLate: ({ context, event }) =>
@@ -102,6 +109,7 @@ export const invoiceMachine = setup({
           deadlineMs: undefined,
           receivedMsat: heldMsatOf(parts),
           paidAtMs: event.nowMs,
+          taken: parts,
         },
         effects: parts.map(fulfillPart),
       };
@@ -110,7 +118,7 @@ export const invoiceMachine = setup({
       data: { parts: [...parts, event.part], totalMsat: totalMsatOf(event), deadlineMs: undefined },
     })),
     takeHeld: step('settle', ({ parts }, { nowMs }) => ({
-      data: { receivedMsat: heldMsatOf(parts), paidAtMs: nowMs },
+      data: { receivedMsat: heldMsatOf(parts), paidAtMs: nowMs, taken: parts },
       effects: parts.map(fulfillPart),
     })),
     failSetWithPart: step('partArrived', ({ parts }, event) =>
@@ -125,9 +133,15 @@ export const invoiceMachine = setup({
     ),
     dropPart: step('htlcEnded', ({ parts }, { htlc }) => ({ data: { parts: without(parts, htlc) } })),
     closePart: step('htlcEnded', (data, event) => ({
-      data: { parts: without(data.parts, event.htlc), receivedMsat: receivedAfter(data, event) },
+      data: {
+        parts: without(data.parts, event.htlc),
+        receivedMsat: receivedAfter(data, event),
+        taken: takenAfter(data, event),
+      },
     })),
-    forgetPayment: always(() => ({ data: { ...noParts, receivedMsat: undefined, paidAtMs: undefined } })),
+    forgetPayment: step('htlcEnded', (data, event) => ({
+      data: { ...noParts, receivedMsat: undefined, paidAtMs: undefined, taken: takenAfter(data, event) },
+    })),
     dropLastPart: always(() => ({ data: noParts })),
     fulfillAgain: step('htlcReceived', ({ parts }, { htlc }) => ({
       effects: parts.filter((part) => isSame(part, htlc)).map(fulfillPart),
@@ -141,8 +155,8 @@ export const invoiceMachine = setup({
 }).createMachine({
   id: 'invoice',
   description:
-    'An invoice or a keysend payment. This node holds the parts until the amount is complete, and then fulfills ' +
-    'all of them or none. For a hold invoice, the owner decides.',
+    'An invoice, a keysend payment or an AMP set. This node holds the parts until the amount is complete, and then ' +
+    'fulfills all of them or none. For a hold invoice, the owner decides.',
   context: ({ input }) => input,
   initial: 'open',
   on: {
@@ -156,6 +170,7 @@ export const invoiceMachine = setup({
       on: {
         partArrived: [
           { guard: 'isUnacceptable', actions: 'rejectPart' },
+          { guard: 'hasWrongShares', actions: 'rejectPart' },
           { guard: 'completesHeldSet', target: 'held', actions: 'holdAll' },
           { guard: 'completesSet', target: 'settling', actions: 'takeAll' },
           { target: 'collecting', actions: 'holdPart' },
@@ -176,6 +191,7 @@ export const invoiceMachine = setup({
           { guard: 'isUnacceptable', actions: 'rejectPart' },
           { guard: 'contradictsTotal', target: 'open', actions: 'failSetWithPart' },
           { guard: or(['isTooLate', 'isLost']), target: 'open', actions: 'failSetWithPart' },
+          { guard: 'hasWrongShares', target: 'open', actions: 'failSetWithPart' },
           { guard: 'completesHeldSet', target: 'held', actions: 'holdAll' },
           { guard: 'completesSet', target: 'settling', actions: 'takeAll' },
           { actions: 'holdPart' },

@@ -5,6 +5,7 @@ import type { Msat } from '../../protocols/units.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
 import type { Unexpected } from '../payment/stepping.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
+import type { AmpPart, AmpTerms } from './amp.ts';
 import { invoiceMachine, type InvoiceState } from './invoice.machine.ts';
 
 /**
@@ -16,6 +17,14 @@ export interface InvoicePart extends HtlcLocation {
   readonly cltvExpiry: number;
   /** The amount that the sender put in the onion. The HTLC may carry more, since the previous hop may overpay. */
   readonly amtToForwardMsat: Msat;
+  /** When the HTLC reached the invoice. Earlier versions did not store this. */
+  readonly accepted?: { readonly atMs: number; readonly blockHeight: number };
+  readonly amp?: AmpPart;
+}
+
+/** A part that we have fulfilled. `isLost` is true if it then went back to the payer on chain. */
+export interface TakenPart extends Omit<InvoicePart, 'amtToForwardMsat'> {
+  readonly isLost?: boolean;
 }
 
 /**
@@ -48,6 +57,9 @@ export interface InvoiceData {
   /** The total of the fulfilled parts, minus any that were later lost on chain. */
   readonly receivedMsat: Msat | undefined;
   readonly paidAtMs: number | undefined;
+  /** The parts that we have fulfilled. Unlike `parts`, they stay after their HTLCs are removed. */
+  readonly taken?: readonly TakenPart[] | undefined;
+  readonly amp?: AmpTerms | undefined;
 }
 
 /**
@@ -73,6 +85,8 @@ export interface PartArrived extends HeldParts {
    * LSP may deduct from all parts together.
    */
   readonly deduction?: { readonly extraFeeMsat: Msat; readonly allowedMsat: Msat } | undefined;
+  /** True if the part may not wait for others: see `MAX_WAITING_AMP_HTLCS`. */
+  readonly isCrowded?: boolean;
   readonly blockHeight: number;
   readonly nowMs: number;
 }

@@ -4,6 +4,7 @@ import type { PaymentData } from '../../protocols/onion/payload.ts';
 import { maxOf, sumOf, type Msat } from '../../protocols/units.ts';
 import { FULFILMENT_BLOCKS } from '../channel/resolution/deadlines.ts';
 import type { HtlcLoss } from '../channel/resolution/lost-htlcs.ts';
+import { isRightKind } from './amp.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 
 /** How long we wait for the remaining parts after the first has arrived (BOLT 4, "Basic Multi-Part Payments"). */
@@ -27,14 +28,15 @@ export const unknownDetails = (part: Pick<InvoicePart, 'amountMsat'>, height: nu
 
 /**
  * Returns why a part cannot be accepted, or undefined (BOLT 4, "Failure Messages"). The order of the checks matters:
- * 1. The payment secret. A sender without the secret must not learn that this invoice exists.
+ * 1. The payment secret, and whether the HTLC must use AMP. A sender without the secret must not learn that this
+ *    invoice exists.
  * 2. The HTLC's expiry and amount, compared with the onion. A mismatch may be the previous hop's fault, so we return a
  *    specific failure that keeps the payer from blaming us.
  * 3. The terms of the invoice.
  */
 export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMessage | undefined {
   const { part, blockHeight } = event;
-  if (!knowsSecret(invoice, event.payment)) return unknownDetails(part, blockHeight);
+  if (!knowsSecret(invoice, event.payment) || !isRightKind(invoice, part)) return unknownDetails(part, blockHeight);
   if (part.cltvExpiry < event.outgoingCltvValue) {
     return { type: 'final_incorrect_cltv_expiry', cltvExpiry: part.cltvExpiry };
   }
@@ -45,6 +47,7 @@ export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMe
   const isAcceptable =
     paysEnough(invoice, totalMsatOf(event)) &&
     !isExpired(invoice, event.nowMs) &&
+    (event.isCrowded !== true || completesSet(invoice, event)) &&
     part.cltvExpiry >= blockHeight + invoice.minFinalCltvExpiryDelta;
   return isAcceptable ? undefined : unknownDetails(part, blockHeight);
 }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { channelState, connectionState } from './contract/channel-state.ts';
 import { spliceProgress } from './contract/channel-types.ts';
-import { invoiceStatus } from './contract/invoices.ts';
+import { ampFacts, invoiceStatus } from './contract/invoices.ts';
 import { label } from './contract/labels.ts';
 import { messageNumber } from './contract/mail-fields.ts';
 import { offerId, payoutId, requestFacts } from './contract/offer-fields.ts';
@@ -118,6 +118,7 @@ export const eventSchemas = {
     paymentHash,
     label: label.optional(),
     status: invoiceStatus,
+    ...ampFacts,
     paidMsat: msat.optional(),
     receivedMsat: msat.optional(),
     records,

@@ -128,11 +128,11 @@ export async function followInvoice(client: Client, progress: Progress, paymentH
       // Some parts of a payment are no reason to act: the others may never come.
       const isWaiting =
         invoice?.status === 'open' || (invoice?.status === 'accepted' && invoice.heldMsat === undefined);
-      if (!isWaiting) return found;
+      if (!isWaiting || found.total > 1) return found;
       progress.show('waiting for the payment …');
       let event: NodeEvent | undefined;
       do event = (await events.next()).value;
-      while (event?.type !== 'invoice' || event.paymentHash !== invoice.paymentHash);
+      while (event?.type !== 'invoice' || ![event.paymentHash, event.ampInvoice].includes(invoice.paymentHash));
     }
   } finally {
     events.close();

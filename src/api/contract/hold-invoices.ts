@@ -18,6 +18,9 @@ export const holdInvoicesMethods = {
     needs: ['invoice'],
     input: z.strictObject({
       ...invoiceTerms,
+      finalCltvDelta: invoiceTerms.finalCltvDelta.meta({
+        description: 'Final CLTV delta, 24 to 1032, in place of `holdBlocks`, which is 24 less',
+      }),
       paymentHash: paymentHash.optional().meta({ description: 'SHA-256 of a preimage that only you know' }),
       holdBlocks: integer(1, 1_008).optional().meta({
         description:
@@ -31,6 +34,8 @@ export const holdInvoicesMethods = {
         amountMsat: '<sat>',
         descriptionHash: '--description-hash <hex>',
         expirySeconds: '--expiry <seconds>',
+        routeHints: '--route-hints <hints>',
+        finalCltvDelta: '--final-cltv-delta <blocks>',
         holdBlocks: '--hold-blocks <n>',
       },
       qr: 'invoice',

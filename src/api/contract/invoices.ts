@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import {
   blockHeight,
+  channelId,
   channelRef,
   codeRef,
   count,
@@ -13,6 +14,9 @@ import {
   paymentRef,
   preimage,
   reserveWarning,
+  shortChannelId,
+  u32,
+  u64,
   unixSeconds,
 } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
@@ -40,13 +44,36 @@ const jitPurchase = z
 
 export const invoiceStatus = z.enum(['open', 'accepted', 'paid', 'expired', 'canceled']).meta({ id: 'InvoiceStatus' });
 
+const invoiceHtlc = z
+  .object({
+    channelId: channelId.optional(),
+    shortChannelId: shortChannelId.optional().meta({ description: "The channel's present id, which a splice changes" }),
+    htlcId: u64,
+    amountMsat: msat,
+    cltvExpiry: u32,
+    status: z
+      .enum(['accepted', 'settled', 'lost'])
+      .meta({ description: '`lost`: fulfilled, but returned to the payer on chain' }),
+    acceptHeight: u32.optional(),
+    ...withIso({ acceptedAt: unixSeconds.optional(), resolvedAt: unixSeconds.optional() }),
+    paymentHash: paymentHash.optional().meta({ description: 'AMP only' }),
+    childIndex: u32.optional().meta({ description: 'AMP only' }),
+    preimage: preimage.optional().meta({ description: 'AMP only, once settled' }),
+  })
+  .meta({ id: 'InvoiceHtlc' });
+
+/** The receipt of an AMP payment has these fields, also in events. */
+export const ampFacts = {
+  setId: hash32.optional().meta({ description: 'Set id of a received AMP payment' }),
+  ampInvoice: paymentHash.optional().meta({ description: 'Payment hash of the AMP invoice that this payment paid' }),
+};
+
 export const invoice = z
   .object({
     paymentHash,
-    invoice: z
-      .string()
-      .optional()
-      .meta({ description: 'BOLT 11 or BOLT 12 invoice; absent for keysend, and for a payout until it is paid' }),
+    invoice: z.string().optional().meta({
+      description: 'BOLT 11 or BOLT 12 invoice; absent for keysend and AMP payments, and for an unpaid payout',
+    }),
     description: z.string().optional(),
     descriptionHash: hash32
       .optional()
@@ -63,6 +90,8 @@ export const invoice = z
       .optional()
       .meta({ description: 'Present and true if the invoice will be deleted after it expires unpaid' }),
     hold: z.boolean().optional().meta({ description: 'Present and true for a hold invoice' }),
+    amp: z.boolean().optional().meta({ description: 'Present and true for a reusable AMP invoice' }),
+    ...ampFacts,
     blind: z
       .boolean()
       .optional()
@@ -88,6 +117,9 @@ export const invoice = z
       description: 'Total of the refunds, fees included; a refund in flight counts with its fee limit',
     }),
     preimage: preimage.optional().meta({ description: 'Present once the invoice is paid' }),
+    htlcs: z.array(invoiceHtlc).optional().meta({
+      description: 'HTLCs that are held or have paid. Needs the `read` permission; absent in events',
+    }),
     records,
     message: keysendMessage,
     ...requestFacts,
@@ -125,6 +157,10 @@ export const exampleInvoice = {
   expiresAt: 1_795_003_600,
 } satisfies z.input<typeof invoice>;
 
+export const HOP_FORM = '<node id>:<short channel id>:<base fee in msat>:<ppm>:<CLTV delta>';
+/** With these limits, an invoice stays within the 7,089 characters that wallets read. */
+export const [MAX_HINTS, MAX_HINT_HOPS] = [10, 6];
+
 /** The terms that anyone who makes an invoice may choose. */
 export const invoiceTerms = {
   amountMsat: msat.optional().meta({ description: 'Amount to ask for; without it, the payer chooses' }),
@@ -145,6 +181,18 @@ export const invoiceTerms = {
     description: 'Private label, such as an order number; must be unique among invoices',
   }),
   blind: z.boolean().optional().meta({ description: 'Hide this node from the payer behind blinded paths' }),
+  routeHints: z
+    .array(z.string().max(1_000))
+    .optional()
+    .meta({
+      description:
+        `Up to ${MAX_HINTS} route hints in place of the automatic ones. Each has up to ${MAX_HINT_HOPS} hops, joined ` +
+        `by +. A hop is \`${HOP_FORM}\`; the last may be a channel of this node instead`,
+    }),
+  // The range is that of our ordinary and hold invoices. With less, a block or two would make us fail the payment.
+  finalCltvDelta: integer(24, 1_032)
+    .optional()
+    .meta({ description: 'Blocks that an HTLC must have left when it arrives, 24 to 1032 (default: 24)' }),
 };
 export const invoicesMethods = {
   invoice: method({
@@ -158,11 +206,25 @@ export const invoicesMethods = {
         .boolean()
         .optional()
         .meta({ description: 'Delete the invoice an hour after it expired, unless it is paid' }),
+      preimage: preimage
+        .optional()
+        .meta({ description: 'Your own preimage: 32 random bytes in hex, never used before' }),
+      amp: z
+        .boolean()
+        .optional()
+        .meta({ description: 'Accept any number of AMP payments until the invoice expires (default: after 30 days)' }),
     }),
     output: newInvoice,
     cli: {
       args: ['amountMsat'],
-      flags: { amountMsat: '<sat>', descriptionHash: '--description-hash <hex>', expirySeconds: '--expiry <seconds>' },
+      flags: {
+        amountMsat: '<sat>',
+        descriptionHash: '--description-hash <hex>',
+        expirySeconds: '--expiry <seconds>',
+        routeHints: '--route-hints <hints>',
+        finalCltvDelta: '--final-cltv-delta <blocks>',
+        preimage: '--preimage <hex>',
+      },
       qr: 'invoice',
       example: 'runnel invoice 1000 --description coffee',
     },
@@ -173,9 +235,11 @@ export const invoicesMethods = {
     http: { method: 'GET', path: '/v1/invoices' },
     needs: ['read', 'invoice'],
     input: z.strictObject({
-      paymentHash: paymentRef
-        .optional()
-        .meta({ description: 'Only the invoice with this payment hash or hash prefix' }),
+      paymentHash: paymentRef.optional().meta({
+        description:
+          'Only the invoice with this payment hash or hash prefix. An AMP invoice is followed by its payments',
+      }),
+      setId: hash32.optional().meta({ description: 'Only the AMP payment with this set id' }),
       label: label.optional().meta({ description: 'Only the invoice with this label' }),
       status: invoiceStatus.optional().meta({ description: 'Only invoices with this status' }),
       channel: channelRef.optional().meta({ description: 'Only invoices that were paid over this channel' }),
@@ -189,7 +253,10 @@ export const invoicesMethods = {
     cli: {
       args: ['paymentHash'],
       qr: {
-        of: ({ invoices: [one, other] }) => (other === undefined && one?.status === 'open' ? one.invoice : undefined),
+        of: ({ invoices: [one, ...others] }) =>
+          one?.status === 'open' && others.every(({ ampInvoice }) => ampInvoice === one.paymentHash)
+            ? one.invoice
+            : undefined,
         hint: 'name one open invoice: `runnel invoices <payment hash> --qr`',
       },
       example: 'runnel invoices --status paid',

@@ -33,7 +33,7 @@ export const records = z
     }),
   )
   .optional()
-  .meta({ description: 'Custom TLV records of a keysend payment' });
+  .meta({ description: 'Custom TLV records of a keysend or AMP payment' });
 
 export const keysendMessage = z
   .string()

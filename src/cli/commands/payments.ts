@@ -198,8 +198,9 @@ function checkProbe({ status, failure, held, paymentHash }: Output<'probe'>): vo
 }
 
 /** Throws if nobody can pay the invoice any more that the user waited for. */
-function checkInvoice({ invoices: [invoice] }: Output<'invoices'>): void {
-  if (invoice?.status === 'paid' || invoice?.status === 'accepted') return;
+function checkInvoice({ invoices: [invoice], total }: Output<'invoices'>): void {
+  // An AMP invoice stays open, and is followed by its payments.
+  if (total > 1 || invoice?.status === 'paid' || invoice?.status === 'accepted') return;
   const message = `the invoice was not paid: it is ${invoice?.status}`;
   throw new NotDoneError(exitStatus.failed, 'invoice_not_paid', message);
 }

@@ -72,6 +72,7 @@ function invoiceFacts(invoice: Output<'settleinvoice'>): Parameters<typeof list>
       invoice.hold && (invoice.status === 'open' || invoice.status === 'accepted')
         ? 'the node holds the payment until you settle or cancel the invoice'
         : undefined,
+    AMP: invoice.amp && 'any number of payers can pay it until it expires',
     blind: invoice.blind && hidingText(invoice),
     temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
     paid: invoice.liquidityFeeMsat ? msatCell(paidMsatOf(invoice)) : undefined,
@@ -91,6 +92,32 @@ export function renderOrder(order: Output<'order'>): string {
   return `${renderInvoice(order)}\n\nThe buyer pays at ${order.url ?? inApp}`;
 }
 
+function purposeOf({ description, message, amp, setId }: Output<'settleinvoice'>): string {
+  if (amp === undefined && setId === undefined) return description ?? (message ? `keysend: ${message}` : '');
+  const text = description || message;
+  return `AMP ${amp ? 'invoice' : 'payment'}${text ? `: ${text}` : ''}`;
+}
+
+/** Returns the paragraphs that follow a list of one invoice. */
+function detailsOf(invoice: Output<'settleinvoice'>): string[] {
+  const { setId, ampInvoice, records, htlcs = [] } = invoice;
+  const facts = { 'set id': setId, 'AMP invoice': ampInvoice, ...recordLines(invoice) };
+  const rows = htlcs.map((htlc) => [
+    htlc.shortChannelId ?? htlc.channelId?.slice(0, SHORT_DIGITS),
+    htlc.htlcId,
+    formatMsat(htlc.amountMsat),
+    `block ${htlc.cltvExpiry}`,
+    htlc.status,
+    time(htlc.acceptedAt),
+    time(htlc.resolvedAt),
+  ]);
+  const titles = ['CHANNEL', 'HTLC', 'AMOUNT', 'EXPIRY', 'STATUS', 'ACCEPTED', 'RESOLVED'];
+  return [
+    ...((setId ?? records) === undefined ? [] : [list(facts)]),
+    ...(rows.length === 0 ? [] : [table(titles, rows, '')]),
+  ];
+}
+
 export function renderInvoices({ invoices, total }: Output<'invoices'>): string {
   const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
   const hasFees = invoices.some(({ liquidityFeeMsat }) => liquidityFeeMsat !== undefined);
@@ -103,10 +130,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     msatCell(invoice.receivedMsat),
     time(invoice.createdAt),
     // The description may hold a payer's comment, which the owner reads by naming the invoice.
-    cut(
-      invoice.description ?? (invoice.message ? `keysend: ${invoice.message}` : ''),
-      invoices.length === 1 ? Infinity : DESCRIPTION_WIDTH,
-    ),
+    cut(purposeOf(invoice), invoices.length === 1 ? Infinity : DESCRIPTION_WIDTH),
     invoice.label,
     ...(hasPrices ? [invoice.price && formatPrice(invoice.price)] : []),
     ...(hasRequests
@@ -127,7 +151,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
   if (hasRefunds) titles.push('REFUNDED');
   const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');
   const [only] = invoices.length === 1 ? invoices : [];
-  return withTotal(only?.records === undefined ? lines : `${lines}\n\n${list(recordLines(only))}`, rows.length, total);
+  return withTotal([lines, ...(only === undefined ? [] : detailsOf(only))].join('\n\n'), rows.length, total);
 }
 
 export function renderPayment(payment: Payment, aliases?: Aliases): string {

@@ -23,6 +23,9 @@ export const signedMsat = ({ direction, amountMsat }: Pick<Leg, 'direction' | 'a
 /** A turn reads the clock for each thing that it writes. The books assume that these times differ by at most this much. */
 export const TURN_MS = 1_000;
 
+const PAID_AMP_SETS = `invoices INDEXED BY amp_sets
+  WHERE amp_set_id IS NOT NULL AND paid_ms IS NOT NULL AND instr(taken_parts, ?) ORDER BY created_ms DESC`;
+
 export class HtlcBookings {
   readonly #database: Database;
 
@@ -101,9 +104,14 @@ export class HtlcBookings {
   /** An invoice takes its parts before any of them ends, so the other parts need no look. */
   #ofInvoice(channelIndex: number, { details, state, removal }: HtlcRow): Leg[] {
     const isTaken = removal === undefined ? state === 'RCVD_ADD_ACK_REVOCATION' : removal.kind === 'fulfilled';
-    const sql = 'SELECT paid_ms FROM invoices WHERE payment_hash = ? AND paid_ms IS NOT NULL';
-    const row = isTaken ? this.#database.get<{ paid_ms: number }>(sql, details.paymentHash) : undefined;
-    const { direction, id, amountMsat } = details;
+    if (!isTaken) return [];
+    const { direction, id, amountMsat, paymentHash } = details;
+    const paid = (rows: string, value: Uint8Array | string) =>
+      this.#database.get<{ paid_ms: number }>(`SELECT paid_ms FROM ${rows} LIMIT 1`, value);
+    // The receipt of an AMP payment does not have the payment hash of its HTLCs.
+    const row =
+      paid('invoices WHERE payment_hash = ? AND paid_ms IS NOT NULL', paymentHash) ??
+      paid(PAID_AMP_SETS, `[${channelIndex},"${amountMsat}",${id},`);
     return row === undefined ? [] : [{ channelIndex, direction, id, amountMsat, bookedMs: row.paid_ms }];
   }
 }

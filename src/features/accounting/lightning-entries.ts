@@ -5,8 +5,9 @@ import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged
 import type { Database } from '../../common/storage/database.ts';
 import { checkColumns, isNodeId } from '../../common/storage/row-reader.ts';
 import { PAID_PART, readRoute } from '../../lightning/payments/storage/compact-texts.ts';
-import { readPrice, readTakenParts } from '../../lightning/payments/storage/invoice-rows.ts';
+import { readPrice } from '../../lightning/payments/storage/invoice-rows.ts';
 import { readOutcome } from '../../lightning/payments/storage/payment-rows.ts';
+import { readTakenAmounts } from '../../lightning/payments/storage/taken-parts.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { UNASSIGNED, type BookEntry } from './entry.ts';
@@ -166,7 +167,7 @@ export class LightningEntries {
     const entries: BookEntry[] = [];
     const decoded = invoices.flatMap((row) =>
       this.#ofRow(['invoices', row.payment_hash], row, () => [
-        { row, taken: readTakenParts(row.taken_parts), price: row.price === null ? undefined : readPrice(row.price) },
+        { row, taken: readTakenAmounts(row.taken_parts), price: row.price === null ? undefined : readPrice(row.price) },
       ]),
     );
     for (const { row, taken, price } of decoded) {

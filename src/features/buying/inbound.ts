@@ -67,7 +67,8 @@ export class Inbound {
    */
   async renew(invoice: InvoiceRecord): Promise<InvoiceRecord> {
     if (this.obstacleOf(invoice) === undefined) return invoice;
-    const renewed = invoice.isHidden === undefined ? await this.#rewrite(invoice) : invoice;
+    const renewed =
+      invoice.isHidden === undefined && invoice.hasOwnHints !== true ? await this.#rewrite(invoice) : invoice;
     this.#report(this.obstacleOf(renewed), renewed.amountMsat, canBuy(renewed));
     return renewed;
   }
@@ -203,8 +204,9 @@ export class Inbound {
   }
 }
 
-/** A hold invoice would keep the provider's payment waiting, and a blinded path cannot name a channel that does not exist. */
-const canBuy = ({ isHold, isHidden }: InvoiceRecord): boolean => !isHold && isHidden === undefined;
+/** A hold invoice would keep the provider's payment waiting. `JitInvoices.reserve` gives the other reasons. */
+const canBuy = ({ isHold, isHidden, hasOwnHints, amp }: InvoiceRecord): boolean =>
+  !isHold && (isHidden ?? hasOwnHints ?? amp) === undefined;
 
 /** Puts into words why a payment would not arrive, and what the owner can do about it. */
 

@@ -50,7 +50,10 @@ export class JitInvoices {
   }
 
   /** Rejects with `BuyingError` if no channel can be bought for the invoice. */
-  async reserve({ amountMsat, blind, expirySeconds = DEFAULT_EXPIRY_SECONDS }: InvoiceRequest): Promise<Reserved> {
+  async reserve(request: InvoiceRequest): Promise<Reserved> {
+    const { amountMsat, blind, expirySeconds = DEFAULT_EXPIRY_SECONDS } = request;
+    if (request.routeHints !== undefined) throw unavailable("the LSP's route hint would replace those that you gave");
+    if (request.isAmp === true) throw unavailable('an LSP cannot tell which HTLCs belong to one AMP payment');
     if (blind === true) throw unavailable('a blinded path cannot lead over a channel that does not exist yet');
     const offers = await this.#menus.choose(amountMsat);
     if (this.#offered().length >= MAX_OFFERED && this.#oldestTemporary() === undefined)

@@ -2,7 +2,8 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { channelReader, forwardView } from '../../api/answers/payments/forwards-api.ts';
-import { invoiceView, paymentView } from '../../api/answers/payments/payment-views.ts';
+import { invoiceViewer } from '../../api/answers/payments/invoice-htlcs.ts';
+import { paymentView } from '../../api/answers/payments/payment-views.ts';
 import { purchaseView } from '../../api/answers/trade/purchases-api.ts';
 import { forward } from '../../api/contract/forwards.ts';
 import { invoice } from '../../api/contract/invoices.ts';
@@ -86,15 +87,17 @@ const INVOICES: Source<unknown> = {
 
 const invoiceWithOrder = invoice.extend(orderFields).partial({ orderId: true });
 
-export function invoicePortions({ payments, orders, options: { database } }: Node, limit: Limit): Iterable<Portion> {
-  const [store, archived] = [new InvoiceStore(database), new Archived(database)];
+export function invoicePortions(node: Node, limit: Limit): Iterable<Portion> {
+  const { payments, orders } = node;
+  const { database } = node.options;
+  const [store, archived, show] = [new InvoiceStore(database), new Archived(database), invoiceViewer(node)];
   return portionsOf(database, INVOICES, limit, (row) => {
     const { payment_hash: hash } = row;
     const stored = store.get(hash);
     if (stored === undefined) return undefined;
     const metadata = appMetadata(database, 'incoming', row);
     const [record, order] = [payments.getInvoice(hash), orders.ofInvoice(hash)];
-    const view = { ...order, ...invoiceView(record) };
+    const view = { ...order, ...show(record) };
     return {
       lines: [lineOf(headOf('invoice', row), invoiceWithOrder, view), ...metadata.lines],
       commit() {

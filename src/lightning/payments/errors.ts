@@ -26,7 +26,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `idempotency_key_taken`: the key was used for a payment with different parameters
  * - `label_taken`: another invoice has the label
  * - `preimage_wrong`, `preimage_missing`: the preimage for a hold invoice is wrong or was not provided
- * - `preimage_used`: a keysend reuses the preimage of a successful payment
+ * - `preimage_used`: a keysend or an invoice reuses a preimage
  * - `chain_old`: the node lacks the latest blocks, so an HTLC may have expired
  * - `invoice_not_accepted`: the invoice has no accepted payment to settle
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
@@ -114,3 +114,9 @@ export const hashTaken = (paymentHash: string): PaymentError =>
       paymentHash,
     },
   );
+
+/** Creates the error for an invoice whose preimage belongs to a payment (hex hash) that this node has made. */
+export const hashOfPayment = (paymentHash: string): PaymentError =>
+  new PaymentError('preimage_used', 'a payment of this node has used this preimage: choose a new, random one', {
+    paymentHash,
+  });

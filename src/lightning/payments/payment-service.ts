@@ -1,5 +1,5 @@
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
-import type { Invoice } from '../../../protocols/invoice/invoice.ts';
+import type { Invoice, RouteHint } from '../../../protocols/invoice/invoice.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
@@ -10,6 +10,7 @@ import type { AllowanceRecord } from './http-records/allowances.ts';
 import { Purchases } from './http-records/purchases.ts';
 import type { InTurnPayments } from './in-turn-payments.ts';
 import type { InvoiceRequest, JitHint } from './receiving/invoice-maker.ts';
+import { routeHintOf } from './receiving/route-hints.ts';
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
 import { Alternatives } from './sending/alternatives.ts';
 import type { RebalanceRequest } from './sending/circles.ts';
@@ -151,6 +152,12 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
       if (this.#actors.invoices.rewrite(paymentHash, jit)) onDone(this.getInvoice(paymentHash));
     });
     return this.getInvoice(paymentHash);
+  }
+
+  /** Returns the hop of a route hint that leads over one of our channels, once the peer has told us its fees. */
+  routeHintOf(channelIndex: number): RouteHint | undefined {
+    const channel = this.#options.directory.byIndex(channelIndex);
+    return channel && routeHintOf(channel);
   }
 
   /** Cancels an invoice and fails the parts that are held for it. Rejects with `PaymentError`. */

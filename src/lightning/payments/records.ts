@@ -1,5 +1,7 @@
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { ShareLimit } from '../../../machines/forwarding/peer-share.ts';
+import type { AmpTerms } from '../../../machines/invoice/amp.ts';
+import type { TakenPart } from '../../../machines/invoice/invoice.ts';
 import type { PaymentFailure } from '../../../machines/payment/payment.ts';
 import type { Route } from '../../../machines/payment/route.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
@@ -93,13 +95,25 @@ export interface ProbeRecord extends Pick<
  */
 export type InvoiceStatus = 'open' | 'accepted' | 'paid' | 'expired' | 'canceled';
 
-/** An invoice that this node created, or a keysend payment that this node received. */
+/** An HTLC that we hold for an invoice, or that has paid it. */
+export interface InvoiceHtlcRecord extends Omit<TakenPart, 'amp' | 'isLost'> {
+  /** `lost` means that we fulfilled the HTLC, but it went back to the payer on chain. */
+  readonly status: 'accepted' | 'settled' | 'lost';
+  /** When we fulfilled the HTLC. */
+  readonly resolvedAtMs: number | undefined;
+  /** The preimage is set once the HTLC is settled. */
+  readonly amp:
+    | { readonly paymentHash: Uint8Array; readonly childIndex: number; readonly preimage: Uint8Array | undefined }
+    | undefined;
+}
+
+/** An invoice that this node created, or a keysend or AMP payment that this node received. */
 export interface InvoiceRecord {
   readonly paymentHash: Uint8Array;
   /** The owner's label for the invoice, if any. Invoice labels are unique. */
   readonly label?: string;
   readonly status: InvoiceStatus;
-  /** The encoded invoice. Undefined for a keysend payment. */
+  /** The encoded invoice. Undefined for a keysend or AMP payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   /** The description hash, if the invoice carries a hash in place of the description. */
@@ -112,7 +126,12 @@ export interface InvoiceRecord {
    * for an invoice without blinded paths.
    */
   readonly isHidden?: boolean | undefined;
-  /** The custom TLV records of a keysend payment. */
+  /** True if the caller chose the route hints. */
+  readonly hasOwnHints?: boolean | undefined;
+  readonly amp?: AmpTerms | undefined;
+  /** Failed HTLCs are not kept, since a payer could make us store any number of them. */
+  readonly htlcs: readonly InvoiceHtlcRecord[];
+  /** The custom TLV records of a keysend or AMP payment. */
   readonly customRecords: readonly RawRecord[];
   readonly amountMsat: Msat | undefined;
   /** The original price, if the amount was converted from another currency. */
@@ -134,7 +153,7 @@ export interface InvoiceRecord {
    * its fee.
    */
   readonly refundedMsat?: Msat;
-  /** Undefined until the invoice is paid. */
+  /** Undefined until the invoice is paid, and for AMP, where each HTLC has its own. */
   readonly preimage: Uint8Array | undefined;
 }
 

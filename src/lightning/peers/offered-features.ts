@@ -26,6 +26,7 @@ const spoken = {
   option_route_blinding: 'optional',
   option_shutdown_anysegwit: 'optional',
   option_onion_messages: 'optional',
+  amp: 'optional',
   option_quiesce: 'optional',
   option_attribution_data: 'optional',
   option_provide_storage: 'optional',

@@ -2,6 +2,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { expect, onTestFinished } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { imageOf, restoreImage } from '../../../src/adapters/sqlite/database-image.ts';
 import { outputJson } from '../../../src/api/output-json.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
@@ -21,6 +22,7 @@ import { MemoryArchive } from '../books/archive.ts';
 import { descriptorOf, draftOf, outsideCoin } from '../cold/cold-wallet.ts';
 import { fake } from '../fakes.ts';
 import { ORDER } from '../liquidity/market.ts';
+import { ampSetOf, sendAmp } from '../payments/amp.ts';
 
 export const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 const NAMES = ['alice', 'bob', 'carol'];
@@ -293,6 +295,10 @@ async function leaveUnfinished(busy: BusyMesh) {
   const urls = { returnUrl: 'https://shop.example/thanks', cancelUrl: 'https://shop.example/cart' };
   const order = await busy.call(bob, 'order', { amountMsat: 1_000n, description: 'open', ...urls });
   await busy.invoice(bob, { expirySeconds: 5, temporary: true });
+  const reusable = await busy.invoice(bob, { amp: true, routeHints: [alice.nodeId] });
+  const { paymentSecret } = decodeInvoice(reusable.invoice);
+  for (const flaw of ['none', 'incomplete'] as const)
+    await sendAmp(busy, ampSetOf(busy, { flaw, count: 1, amountMsat: 2_000_000n, paymentSecret: paymentSecret! }));
   return { held, order };
 }
 

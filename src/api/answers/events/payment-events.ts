@@ -15,7 +15,7 @@ import type {
 import type { NodeEvent } from '../../events.ts';
 import { attemptFailureText, failureText } from '../payments/failure-text.ts';
 import type { NodeName } from '../payments/learnt-view.ts';
-import { failedHopOf } from '../payments/payment-views.ts';
+import { ampView, failedHopOf } from '../payments/payment-views.ts';
 import { recordsView } from '../payments/record-views.ts';
 import { requestFactsOf } from '../payments/request-facts.ts';
 
@@ -67,6 +67,7 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
         ...(label !== undefined && { label }),
         status,
         ...(receivedMsat !== undefined && { paidMsat: paidMsatOf(notice.invoice), receivedMsat }),
+        ...ampView(notice.invoice),
         ...recordsView(customRecords),
         ...requestFactsOf(notice.invoice.invoice),
         ...(held && { heldMsat: held.amountMsat, cancelHeight: held.cancelHeight }),

@@ -60,7 +60,7 @@ export function channelReader(node: OwnChannels): ChannelReader {
   };
 }
 
-function namesOf(data: ChannelData | undefined): ChannelNames {
+export function namesOf(data: ChannelData | undefined): ChannelNames {
   if (data === undefined) return {};
   return {
     channelId: hexOf(channelIdOf(data)),

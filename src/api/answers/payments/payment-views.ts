@@ -20,6 +20,11 @@ type RouteView = PaymentView['attempts'][number]['route'];
 const isWorthMoney = ({ payoutId }: { readonly payoutId?: string | undefined }, isPaid: boolean): boolean =>
   payoutId !== undefined && !isPaid;
 
+export const ampView = ({ amp }: InvoiceRecord): Pick<Output<'settleinvoice'>, 'setId' | 'ampInvoice'> =>
+  amp?.kind === 'set'
+    ? { setId: hexOf(amp.setId), ...(amp.invoiceHash && { ampInvoice: hexOf(amp.invoiceHash) }) }
+    : {};
+
 export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
   const {
     paymentHash,
@@ -54,6 +59,8 @@ export function invoiceView(invoice: InvoiceRecord): Output<'settleinvoice'> {
     ...(tokenId !== undefined && { tokenId }),
     ...(isTemporary && { temporary: true }),
     ...(isHold && { hold: true }),
+    ...(invoice.amp?.kind === 'invoice' && { amp: true }),
+    ...ampView(invoice),
     ...(isHidden !== undefined && { blind: true, hidden: isHidden }),
     ...(held && { heldMsat: held.amountMsat, cancelHeight: held.cancelHeight }),
     createdAt: seconds(createdAtMs),

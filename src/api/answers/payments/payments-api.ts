@@ -1,12 +1,13 @@
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
-import { hexOf } from '../../../../protocols/hex.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import {
   encodePayload,
   type BlindedFinalPayload,
   type FinalPayload,
   type ForwardPayload,
 } from '../../../../protocols/onion/payload.ts';
-import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import type { InvoiceRecord, PaymentRecord } from '../../../lightning/payments/records.ts';
+import type { InvoiceQuery } from '../../../lightning/payments/storage/invoice-store.ts';
 import { framed, type HopPayload } from '../../../lightning/routing/hop-payloads.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
@@ -16,10 +17,11 @@ import type { Token } from '../../tokens/token.ts';
 import { findCode } from '../refs/find-code.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { findPayee } from '../refs/find-node.ts';
+import { invoiceViewer } from './invoice-htlcs.ts';
 import { invoiceTermsOf } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
 import { keyFor } from './payment-keys.ts';
-import { defined, invoiceView, newInvoiceView, paymentView } from './payment-views.ts';
+import { defined, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 import { withSteering } from './steering.ts';
 
@@ -44,25 +46,30 @@ export function paymentsApi(node: ApiNode): Methods {
   };
   return {
     invoice: async (input, caller) => {
-      const terms = await invoiceTermsOf(node, input);
+      const terms = await invoiceTermsOf(node, input, caller);
       const isTemporary = input.temporary === true;
       return newInvoiceView(
         await node.slots.inbound.createInvoice(defined({ isTemporary, tokenId: caller?.id, ...terms })),
       );
     },
-    invoices: async ({ paymentHash, label, status, offer, ...query }, caller) => {
-      if (label !== undefined) {
-        const invoice = payments.invoiceLabelled(label);
-        return invoice === undefined ? { total: 0, invoices: [] } : { total: 1, invoices: [invoiceView(invoice)] };
-      }
-      if (paymentHash !== undefined)
-        return { total: 1, invoices: [invoiceView(payments.getInvoice(findHash(payments, 'invoice', paymentHash)))] };
-      const { total, invoices, next } = payments.listInvoices({
-        ...pageOf(node, query, caller),
-        ...(status && { status }),
-        ...(offer !== undefined && { offerId: findCode(node.offers.offers.store, 'offer', offer).id }),
-      });
-      return { total, invoices: invoices.map(invoiceView), ...(next !== undefined && { next }) };
+    invoices: async ({ paymentHash, setId, label, status, offer, ...query }, caller) => {
+      const show = invoiceViewer(node, caller);
+      const list = (filter: InvoiceQuery): Output<'invoices'> => {
+        const asked = { ...pageOf(node, query, caller), ...(status && { status }), ...filter };
+        const { total, invoices, next } = payments.listInvoices(asked);
+        return { total, invoices: invoices.map(show), ...(next !== undefined && { next }) };
+      };
+      const named = (invoice: InvoiceRecord | undefined): Output<'invoices'> => {
+        if (invoice === undefined) return { total: 0, invoices: [] };
+        if (invoice.amp?.kind !== 'invoice') return { total: 1, invoices: [show(invoice)] };
+        const { total, invoices, ...end } = list({ status: 'paid', ampInvoice: invoice.paymentHash });
+        const isFirstPage = query.cursor === undefined && (query.offset ?? 0) === 0;
+        return { total: total + 1, invoices: isFirstPage ? [show(invoice), ...invoices] : invoices, ...end };
+      };
+      if (label !== undefined) return named(payments.invoiceLabelled(label));
+      if (paymentHash !== undefined) return named(payments.getInvoice(findHash(payments, 'invoice', paymentHash)));
+      if (setId !== undefined) return named(payments.getAmpReceipt(bytesOf(setId)));
+      return list(offer === undefined ? {} : { offerId: findCode(node.offers.offers.store, 'offer', offer).id });
     },
     label: async ({ paymentHash: digits, label }) => {
       const found = findHash(payments, ['payment', 'invoice'], digits);

@@ -9,6 +9,7 @@ import { invalidRequest } from '../../errors.ts';
 import { isAllowed } from '../../rights.ts';
 import { renewedView } from '../inbound-warning.ts';
 import { findHash } from '../refs/find-hash.ts';
+import { invoiceViewer } from './invoice-htlcs.ts';
 import { invoiceTermsOf } from './invoice-terms.ts';
 import { defined, invoiceView, newInvoiceView } from './payment-views.ts';
 
@@ -110,26 +111,23 @@ export const receivableApi = (node: ApiNode): Pick<NodeApi, 'receivable' | 'rene
 });
 
 /** The API's methods for invoices whose owner decides how they end. */
-export const holdInvoicesApi = ({
-  payments,
-  rates,
-}: ApiNode): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
-  holdinvoice: async ({ paymentHash, holdBlocks, ...input }, caller) => {
+export const holdInvoicesApi = (node: ApiNode): Pick<NodeApi, 'holdinvoice' | 'settleinvoice' | 'cancelinvoice'> => ({
+  holdinvoice: async ({ paymentHash, ...input }, caller) => {
     const hold = {
       ...(paymentHash !== undefined && { paymentHash: bytesOf(paymentHash) }),
-      ...(holdBlocks !== undefined && { blocks: holdBlocks }),
+      ...(input.holdBlocks !== undefined && { blocks: input.holdBlocks }),
     };
-    const terms = await invoiceTermsOf({ rates }, input);
-    return newInvoiceView(await payments.createInvoice(defined({ hold, tokenId: caller?.id, ...terms })));
+    const terms = await invoiceTermsOf(node, input, caller);
+    return newInvoiceView(await node.payments.createInvoice(defined({ hold, tokenId: caller?.id, ...terms })));
   },
-  settleinvoice: async ({ paymentHash, preimage }, caller) =>
-    invoiceView(
-      await payments.settleInvoice(
-        findHash(payments, 'invoice', paymentHash),
-        preimage === undefined ? undefined : bytesOf(preimage),
-        caller?.id,
-      ),
-    ),
+  settleinvoice: async ({ paymentHash, preimage }, caller) => {
+    const settled = await node.payments.settleInvoice(
+      findHash(node.payments, 'invoice', paymentHash),
+      preimage === undefined ? undefined : bytesOf(preimage),
+      caller?.id,
+    );
+    return invoiceViewer(node, caller)(settled);
+  },
   cancelinvoice: async ({ paymentHash }) =>
-    invoiceView(await payments.cancelInvoice(findHash(payments, 'invoice', paymentHash))),
+    invoiceView(await node.payments.cancelInvoice(findHash(node.payments, 'invoice', paymentHash))),
 });

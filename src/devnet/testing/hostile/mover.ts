@@ -110,6 +110,8 @@ export class Mover {
       }
       case 'receive':
         return payments.receive(peer, this.#amountMsat(move, [peer.spendableMsat]), move.count, move.expiry);
+      case 'amp':
+        return payments.amp(peer, toMsat(BigInt(move.sat)), move);
       case 'junk':
         return payments.junk(peer, toMsat(BigInt(move.sat)), move.count);
       case 'send':

@@ -75,6 +75,19 @@ const move = <const Kind extends string, Shape extends z.ZodRawShape>(
   ...features: Feature[]
 ) => ({ schema: z.strictObject({ kind: z.literal(kind), ...shape, ...timing }), kind, weight, features });
 
+/** An `incomplete` set lacks an HTLC. A `short` one has all shares, but less than its total. */
+const flaw = oneOf(
+  'incomplete',
+  'incomplete',
+  'short',
+  'wrongShare',
+  'totals',
+  'sameIndex',
+  'sameSetId',
+  'none',
+  'none',
+);
+const ampSet = { sat, count: mostly(whole(1, 70, 64, 65), 1, 2, 3), flaw };
 const terms = { isZeroFee: flag(50), asksNoReserve: flag(40) };
 const way = oneOf('in', ...spliceWays);
 const spliced = { peer, sat: whole(1_000, 2_000_000), isOut: flag(45), input };
@@ -97,6 +110,7 @@ const TRADING = [...OPENING, 'orders'] as const;
 export const MOVES = [
   // A neighbour's messages.
   move('receive', { from: peer, ...htlcs, expiry: mostly(whole(15, 60, 18, 21), 24, 28) }, 16),
+  move('amp', { from: peer, ...ampSet, expiry: mostly(whole(15, 60, 20, 21), 24, 28), toInvoice: flag(50) }, 4),
   move('forward', { from: peer, to: peer, ...htlcs, expiry: mostly(whole(1, 40, 3), 14, 20), ...answer }, 14),
   move('junk', { peer: villain, sat: mostly(whole(1, 10_000, 354), 354, 400), count: slots }, 14),
   move('feerate', { peer, perKw }, 4),
@@ -194,7 +208,7 @@ export const MOVES = [
 
 /** These moves put money at stake. */
 export const isStaking = ({ kind }: { readonly kind: Kind }): boolean =>
-  /^(receive|forward|send|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
+  /^(receive|amp|forward|send|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
     kind,
   );
 

@@ -12,10 +12,12 @@ import type { Invoice, RouteHint } from '../../../../protocols/invoice/invoice.t
 import { decodeFinalPayload, encodePayload, type HopPayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion, peelOnion } from '../../../../protocols/onion/sphinx.ts';
 import { minOf, type Msat } from '../../../../protocols/units.ts';
+import { ampReceiptHash } from '../../../lightning/payments/receiving/amp-ids.ts';
 import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
-import type { Answer, Note } from './moves.ts';
+import { ampHtlcs, isUnpayable } from './amp-sets.ts';
+import type { Action, Answer, Note } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 
 /** One HTLC of a payment, into the victim or out of it. */
@@ -36,6 +38,8 @@ export interface Payment {
   readonly answer: Answer | undefined;
   /** The payee's preimage, unless the victim is the payee. */
   preimage?: Uint8Array | undefined;
+  /** An HTLC of an AMP set has the hash of the set's receipt here. */
+  amp?: { readonly receiptHash: Uint8Array; readonly isUnpayable: boolean };
   incoming?: Leg;
   outgoing?: Leg;
 }
@@ -63,6 +67,9 @@ export class Payments {
   readonly #random: Seeded;
   readonly #noteEffect: Note;
   #htlcsLeft = HTLCS_PER_RUN;
+  #lastSetId: Uint8Array | undefined;
+  /** All neighbours pay the same AMP invoice. */
+  #ampInvoice: string | undefined;
 
   constructor(mesh: Mesh, victim: MeshNode, note: Note) {
     this.#noteEffect = note;
@@ -141,6 +148,31 @@ export class Payments {
       return this.#offer(payment, { peer: from, amountMsat, expiry }, [this.#victim, payload]);
     });
     if (from.isUsable) from.tell(...offers);
+  }
+
+  /** Offers the HTLCs of one AMP set. Each counts as a payment, since it has a hash of its own. */
+  async amp(from: Neighbour, wantedMsat: Msat, move: Action<'amp'>): Promise<void> {
+    const count = this.#allowed(move.count);
+    const amountMsat = minOf(wantedMsat, from.spendableMsat / BigInt(count + 1));
+    if (!from.isUsable || amountMsat <= 0n) return;
+    if (move.toInvoice === true)
+      this.#ampInvoice ??= (await this.#whileUp(this.#victim.node.payments.createInvoice({ isAmp: true })))?.invoice;
+    const invoice = move.toInvoice === true ? this.#ampInvoice : undefined;
+    const paymentSecret = (invoice && decodeInvoice(invoice).paymentSecret) || this.#random.bytes(32);
+    const setId = (move.flaw === 'sameSetId' && this.#lastSetId) || this.#random.bytes(32);
+    const expiry = this.#mesh.chain.height + move.expiry;
+    const terms = { flaw: move.flaw, count, amountMsat, expiry, setId, paymentSecret };
+    // Further HTLCs could repair an unpayable set.
+    if (!isUnpayable(terms)) this.#lastSetId = setId;
+    const receiptHash = ampReceiptHash(setId);
+    const offers = ampHtlcs(terms, this.#random).map(({ paymentHash, payload }) => {
+      const payment = this.#note('receive', paymentHash, undefined);
+      payment.amp = { receiptHash, isUnpayable: isUnpayable(terms) };
+      return this.#offer(payment, { peer: from, amountMsat, expiry }, [this.#victim, payload]);
+    });
+    const { size } = from.context.htlcs;
+    if (from.isUsable) from.tell(...offers);
+    if (from.context.htlcs.size > size) this.#noteEffect('amp');
   }
 
   /** Lets a neighbour pay invoices of any whole node. It pays none a second time, since a payment has one HTLC here. */

@@ -19,6 +19,7 @@ import { PaymentError } from '../errors.ts';
 import type { StoredInvoice } from '../storage/invoice-store.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import { secretOfPath } from '../switch/onion-reader.ts';
+import { ampInvoiceHash, ampInvoiceSecret } from './amp-ids.ts';
 import { routeHints } from './route-hints.ts';
 
 export interface InvoiceRequest {
@@ -34,6 +35,14 @@ export interface InvoiceRequest {
   readonly descriptionHash?: Uint8Array;
   /** The default is one hour. */
   readonly expirySeconds?: number;
+  /** The caller's preimage. By default, we generate one. */
+  readonly preimage?: Uint8Array;
+  /** The caller's route hints, in place of ours. They do not go with `blind` or `jit`. */
+  readonly routeHints?: readonly (readonly RouteHint[])[];
+  /** The invoice's `min_final_cltv_expiry_delta`. It overrides `hold.blocks`. */
+  readonly finalCltvDelta?: number;
+  /** If true, the invoice takes any number of AMP payments. It does not go with `blind`, `jit`, `hold` or `preimage`. */
+  readonly isAmp?: boolean;
   /** Set for a hold invoice, whose payment is held until the owner settles or cancels it. */
   readonly hold?: HoldTerms;
   /** The restricted API token that creates the invoice. A restricted token may refund only its own invoices. */
@@ -124,21 +133,21 @@ const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: '
  * know the payment's amount. Without the amount, the LSP could not tell when all parts have arrived.
  */
 const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
+const AMP_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', amp: 'required' });
 /** bLIP 52: extra CLTV delta for blocks that are mined while the LSP opens the channel. */
 const JIT_OPENING_BLOCKS = 2;
 
 /**
- * Creates an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or
+ * Creates an invoice, with a new preimage unless the request determines the payment hash. Throws `PaymentError` or
  * `InvoiceError` if the request is not valid.
  */
 export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceRequest, nowMs: number): MadeInvoice {
   const { currency, randomBytes } = options;
   const { amountMsat, description, descriptionHash, hold, jit } = request;
   if (amountMsat !== undefined) checkAmount(amountMsat);
-  const { preimage, paymentHash } = lockOf(hold, randomBytes);
-  const secret = randomBytes(32);
+  const { preimage, paymentHash, secret } = secretsOf(request, randomBytes);
   const holdBlocks = hold === undefined ? 0 : (hold.blocks ?? DEFAULT_HOLD_BLOCKS);
-  const minFinalCltvExpiryDelta = MIN_FINAL_CLTV_EXPIRY_DELTA + holdBlocks;
+  const minFinalCltvExpiryDelta = request.finalCltvDelta ?? MIN_FINAL_CLTV_EXPIRY_DELTA + holdBlocks;
   const timestamp = Math.floor(nowMs / 1_000);
   const expirySeconds = secondsWithin(jit, timestamp, request.expirySeconds ?? DEFAULT_EXPIRY_SECONDS);
   const made = { preimage, paymentHash, minFinalCltvExpiryDelta, expiresAtMs: (timestamp + expirySeconds) * 1_000 };
@@ -151,7 +160,7 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     descriptionHash,
   });
   if (request.blind !== true && request.write === undefined) {
-    const text = textWithHints(options, fields, secret, minFinalCltvExpiryDelta, jit);
+    const text = textWithHints(options, fields, secret, minFinalCltvExpiryDelta, request);
     return { text, paymentSecret: secret, isHidden: undefined, ...made };
   }
   const { paths, isHidden } = blindedPaths(options, request, {
@@ -176,7 +185,8 @@ export function rewriteInvoice(options: InvoiceMakerOptions, stored: StoredInvoi
   const timestamp = Math.floor(stored.createdAtMs / 1_000);
   const expirySeconds = secondsWithin(jit, timestamp, expiresAtMs / 1_000 - timestamp);
   const fields = fieldsOf(options.currency, { ...stored, ...stored.data, timestamp, expirySeconds });
-  return textWithHints(options, fields, paymentSecret, minFinalCltvExpiryDelta, jit);
+  const isAmp = stored.data.amp !== undefined;
+  return textWithHints(options, fields, paymentSecret, minFinalCltvExpiryDelta, { isAmp, ...(jit && { jit }) });
 }
 
 const secondsWithin = (jit: JitHint | undefined, timestamp: number, wantedSeconds: number): number =>
@@ -203,10 +213,10 @@ function textWithHints(
   fields: ReturnType<typeof fieldsOf>,
   paymentSecret: Uint8Array,
   finalDelta: number,
-  jit: JitHint | undefined,
+  { jit, isAmp, routeHints: given }: Pick<InvoiceRequest, 'jit' | 'isAmp' | 'routeHints'>,
 ): string {
-  const hints = jit === undefined ? routeHints(directory).map((hint) => [hint]) : [[jit.hop]];
-  const features = jit?.isOnePart === true ? ONE_PART_FEATURES : FEATURES;
+  const hints = given ?? (jit === undefined ? routeHints(directory).map((hint) => [hint]) : [[jit.hop]]);
+  const features = isAmp === true ? AMP_FEATURES : jit?.isOnePart === true ? ONE_PART_FEATURES : FEATURES;
   const minFinalCltvExpiryDelta = finalDelta + (jit === undefined ? 0 : JIT_OPENING_BLOCKS);
   return encodeInvoice({ paymentSecret, minFinalCltvExpiryDelta, routeHints: hints, features, ...fields }, (hash) =>
     signer.signInvoice(hash),
@@ -238,14 +248,19 @@ function blindedPaths(
   };
 }
 
-/**
- * Returns the payment hash for a new invoice. Unless `hold` supplies the hash, we generate a preimage and return it
- * too.
- */
-function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<MadeInvoice, 'preimage' | 'paymentHash'> {
-  if (hold?.paymentHash !== undefined) return { preimage: undefined, paymentHash: hold.paymentHash };
-  const preimage = randomBytes(32);
-  return { preimage, paymentHash: sha256(preimage) };
+/** Returns the payment hash, the preimage if we are to know it, and the payment secret of a new invoice. */
+function secretsOf(
+  { hold, isAmp, preimage: given }: InvoiceRequest,
+  randomBytes: RandomBytes,
+): Pick<MadeInvoice, 'preimage' | 'paymentHash'> & { readonly secret: Uint8Array } {
+  if (isAmp === true) {
+    const secret = ampInvoiceSecret(randomBytes(32));
+    return { preimage: undefined, paymentHash: ampInvoiceHash(secret), secret };
+  }
+  if (hold?.paymentHash !== undefined)
+    return { preimage: undefined, paymentHash: hold.paymentHash, secret: randomBytes(32) };
+  const preimage = given ?? randomBytes(32);
+  return { preimage, paymentHash: sha256(preimage), secret: randomBytes(32) };
 }
 
 /** Throws `PaymentError` unless the amount is between 1 msat and `MAX_MSAT`. */

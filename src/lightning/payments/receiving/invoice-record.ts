@@ -1,6 +1,8 @@
 import type { InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
+import type { TakenPart } from '../../../../machines/invoice/invoice.ts';
 import { heldMsatOf, lateHeightOf } from '../../../../machines/invoice/rules.ts';
-import type { InvoiceRecord, InvoiceStatus } from '../records.ts';
+import { deriveChild } from '../../../../protocols/onion/amp.ts';
+import type { InvoiceHtlcRecord, InvoiceRecord, InvoiceStatus } from '../records.ts';
 import type { StoredInvoice } from '../storage/invoice-store.ts';
 
 const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
@@ -36,6 +38,9 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
     tokenId,
     isTemporary,
     isHidden: stored.isHidden,
+    hasOwnHints: stored.hasOwnHints,
+    amp: data.amp,
+    htlcs: htlcRecords(stored),
     customRecords,
     amountMsat,
     price: stored.price,
@@ -45,6 +50,25 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
     expiresAtMs,
     paidAtMs,
     receivedMsat,
-    preimage: status === 'paid' ? preimage : undefined,
+    preimage: status === 'paid' && data.amp === undefined ? preimage : undefined,
   };
+}
+
+function htlcRecords({ state, data: { taken, parts, paidAtMs }, preimage: root }: StoredInvoice): InvoiceHtlcRecord[] {
+  const isHeld = state === 'collecting' || state === 'held';
+  const htlcs: readonly TakenPart[] = isHeld ? parts : (taken ?? []);
+  return htlcs.map(({ channelIndex, id, amountMsat, cltvExpiry, accepted, isLost, amp }) => {
+    const status = isHeld ? 'accepted' : isLost === true ? 'lost' : 'settled';
+    const preimage = status === 'settled' && amp && root ? deriveChild(root, amp).preimage : undefined;
+    return {
+      channelIndex,
+      id,
+      amountMsat,
+      cltvExpiry,
+      status,
+      resolvedAtMs: status === 'settled' ? paidAtMs : undefined,
+      amp: amp && { paymentHash: amp.paymentHash, childIndex: amp.childIndex, preimage },
+      ...(accepted && { accepted }),
+    };
+  });
 }

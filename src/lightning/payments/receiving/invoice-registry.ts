@@ -1,14 +1,13 @@
 import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
-import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
-import type { InvoiceEffect, InvoiceEvent, InvoicePart } from '../../../../machines/invoice/invoice.ts';
+import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
+import type { InvoiceEffect, InvoiceEvent } from '../../../../machines/invoice/invoice.ts';
 import { unknownDetails } from '../../../../machines/invoice/rules.ts';
-import type { FinalPayload } from '../../../../protocols/onion/payload.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
 import { DamagedRowError, unlessDamaged } from '../../../common/storage/damaged-rows.ts';
-import { hashTaken, PaymentError } from '../errors.ts';
+import { hashOfPayment, hashTaken, PaymentError } from '../errors.ts';
 import { isBolt12, type PaymentsListener } from '../in-turn-payments.ts';
 import { invoiceChange, type MoneyListener } from '../money-changes.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from '../records.ts';
@@ -18,6 +17,7 @@ import type { CurrentTurn } from '../switch/current-turn.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import type { HtlcResponder } from '../switch/htlc-responder.ts';
+import { invoiceFor, isCrowded, partOf, type FinalHtlc } from './arrivals.ts';
 import { InvoiceExpiry } from './invoice-expiry.ts';
 import {
   makeInvoice,
@@ -29,22 +29,15 @@ import {
 import { invoiceRecord } from './invoice-record.ts';
 import type { JitGate } from './jit-gate.ts';
 import {
+  isFailedSet,
+  isSetOf,
   liveInvoice,
+  preimageOfPart,
   requestedInvoice,
-  spontaneousInvoice,
-  substituteHash,
   storedInvoice,
   type LiveInvoice,
 } from './live-invoice.ts';
-import { chainOld, isLost, lossNotice, notAccepted, preimageFor } from './settling.ts';
-
-/** A received HTLC whose onion ends at this node. */
-export interface FinalHtlc {
-  readonly channelIndex: number;
-  readonly htlc: HtlcDetails;
-  readonly payload: FinalPayload;
-  readonly sharedSecret: Uint8Array;
-}
+import { chainOld, isLost, isPaid, lossNotice, notAccepted, preimageFor } from './settling.ts';
 
 export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   readonly store: InvoiceStore;
@@ -57,6 +50,8 @@ export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   readonly publish: (notice: PaymentsNotice) => void;
   /** Deletes an invoice's related data from other tables. Called in the same turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
+  /** Returns whether this node has made a payment with this hash, even one that has failed or is archived. */
+  readonly hasPayment: (paymentHash: Uint8Array) => boolean;
   readonly onReceived: PaymentsListener['received'];
   /** Called once all HTLCs of a paid invoice are irrevocably resolved and their resolution is stored on disk. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
@@ -107,18 +102,20 @@ export class InvoiceRegistry {
   create(request: InvoiceRequest): InvoiceRecord {
     const nowMs = this.#options.clock.now();
     const made = makeInvoice(this.#options, request, nowMs);
-    const { paymentHash: hash, preimage } = made;
-    if (preimage === undefined && (this.#find(hash) ?? this.#options.store.archived.invoice(hash)))
-      throw hashTaken(hashKey(hash));
+    const { paymentHash: hash } = made;
+    const isChosen = (request.preimage ?? request.hold?.paymentHash) !== undefined;
+    if (isChosen && (this.#find(hash) ?? this.#options.store.archived.invoice(hash))) throw hashTaken(hashKey(hash));
+    // The payee of that payment, and perhaps each node on its route, knows the preimage.
+    if (request.preimage !== undefined && this.#options.hasPayment(hash)) throw hashOfPayment(hashKey(hash));
     const invoice = this.#add(requestedInvoice(request, made, nowMs));
     this.#touch(invoice);
     return invoiceRecord(storedInvoice(invoice));
   }
 
-  /** Refreshes an invoice's route hints. Returns false and changes nothing if the invoice is not open. */
+  /** Refreshes an invoice's route hints. Returns false instead if it is not open, or if the caller chose its hints. */
   rewrite(paymentHash: Uint8Array, jit: JitHint | undefined): boolean {
     const invoice = this.#known(paymentHash);
-    if (invoice.actor.state !== 'open') return false;
+    if (invoice.actor.state !== 'open' || invoice.hasOwnHints === true) return false;
     invoice.invoice = rewriteInvoice(this.#options, storedInvoice(invoice), jit);
     this.#rewritten.add(invoice);
     return true;
@@ -134,7 +131,10 @@ export class InvoiceRegistry {
       const message = 'the invoice is already paid, so it cannot be canceled';
       throw new PaymentError('invoice_not_open', message, { paymentHash: invoice.key, status: 'paid' });
     }
-    this.#send(invoice, { type: 'cancel', blockHeight: this.#options.directory.blockHeight() });
+    const event = { type: 'cancel', blockHeight: this.#options.directory.blockHeight() } as const;
+    this.#send(invoice, event);
+    if (invoice.actor.data.amp?.kind === 'invoice')
+      for (const set of this.#live.values()) if (isSetOf(set, paymentHash)) this.#send(set, event);
     return invoiceRecord(storedInvoice(invoice));
   }
 
@@ -188,8 +188,8 @@ export class InvoiceRegistry {
   }
 
   /**
-   * Handles an HTLC for which we are the final hop. The HTLC is failed unless it pays an invoice or is a keysend
-   * payment.
+   * Handles an HTLC for which we are the final hop. The HTLC is failed unless it pays an invoice, or is a keysend
+   * or AMP payment.
    */
   arrived(final: FinalHtlc): void {
     try {
@@ -203,29 +203,20 @@ export class InvoiceRegistry {
     }
   }
 
-  #take({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
+  #take(final: FinalHtlc): void {
     const { upstream, directory, clock, jit, store } = this.#options;
-    const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
-    const { id, amountMsat, cltvExpiry, extraFeeMsat } = htlc;
-    const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
-    const blockHeight = directory.blockHeight();
-    if (payload.amp !== undefined) return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
-    const named = this.#find(htlc.paymentHash);
-    const substitute = named
-      ? substituteHash(named, payload)
-      : store.archived.invoice(htlc.paymentHash)?.substituteHash;
-    const known = substitute === undefined ? named : this.#find(substitute);
-    const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), substitute);
-    // Fail the HTLC in either of these cases:
-    // - It matches no invoice, and is not a valid keysend payment.
-    // - Its hash belongs to an archived invoice. The preimage of such an invoice is public, so anybody could reuse that
-    //   preimage in a keysend payment.
-    if (made === undefined || (known === undefined && store.archived.invoice(substitute ?? htlc.paymentHash)))
-      return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
-    const invoice = known ?? this.#add(made);
+    const { channelIndex, htlc, payload, sharedSecret } = final;
+    const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];
+    const part = partOf(final, nowMs, blockHeight);
+    const invoice = invoiceFor(final, { find: (hash) => this.#find(hash), archived: store.archived }, nowMs);
+    if (invoice === undefined) return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
+    const isNew = !this.#live.has(invoice.key);
+    if (isNew) this.#add(invoice);
     invoice.partSecrets.set(htlcKey(part), sharedSecret);
+    const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
+    const { extraFeeMsat } = htlc;
     const allowed = (): Msat =>
-      jit?.().allowedFeeMsat(htlc.paymentHash, channelIndex, paymentData?.totalMsat ?? 0n) ?? 0n;
+      jit?.().allowedFeeMsat(invoice.actor.data.paymentHash, channelIndex, paymentData?.totalMsat ?? 0n) ?? 0n;
     this.#send(invoice, {
       type: 'partArrived',
       part,
@@ -234,11 +225,12 @@ export class InvoiceRegistry {
       payment: paymentData,
       deduction: extraFeeMsat === undefined ? undefined : { extraFeeMsat, allowedMsat: allowed() },
       isLost: isLost(invoice, directory),
+      isCrowded: part.amp !== undefined && isCrowded(this.#live.values(), channelIndex),
       blockHeight,
-      nowMs: clock.now(),
+      nowMs,
     });
-    // A refused keysend payment leaves no trace: it is neither stored nor reported.
-    if (known === undefined && invoice.actor.state === 'open') {
+    // A refused keysend or AMP payment leaves no trace: it is neither stored nor reported.
+    if (isNew && invoice.actor.state === 'open') {
       this.#live.delete(invoice.key);
       this.#touched.delete(invoice);
     }
@@ -273,7 +265,8 @@ export class InvoiceRegistry {
       }
       if (this.#rewritten.delete(invoice)) store.saveText(actor.data, invoice.invoice);
       if (actor.state === 'open' || actor.isFinished) this.#live.delete(key);
-      if (actor.state === 'open') this.#recent.set(key, invoice);
+      if (isFailedSet(invoice)) this.#remove(actor.data.paymentHash);
+      else if (actor.state === 'open') this.#recent.set(key, invoice);
     }
     this.#touched.clear();
     for (const paymentHash of this.#outdated.splice(0)) store.delete(paymentHash);
@@ -370,6 +363,7 @@ export class InvoiceRegistry {
       const { isChanged: isRefused, state, data } = invoice.actor;
       const lostMsat = beforeMsat - (data.receivedMsat ?? 0n);
       if (lostMsat > 0n) publish(lossNotice(invoice, lostMsat));
+      if (isFailedSet(invoice) || (data.amp !== undefined && state === 'collecting')) return;
       if (isRefused || (state === before && lostMsat <= 0n)) return;
       if (before === 'settling' && state !== before) onSettled(paymentHash);
       // We already reported the invoice as paid when it entered `settling`. Do not publish a second event, because a
@@ -386,9 +380,10 @@ export class InvoiceRegistry {
     switch (effect.type) {
       case 'fulfillPart': {
         const sharedSecret = invoice.partSecrets.get(htlcKey(effect.part));
-        if (invoice.preimage === undefined || sharedSecret === undefined)
+        const preimage = preimageOfPart(invoice, effect.part);
+        if (preimage === undefined || sharedSecret === undefined)
           throw new Error(`the preimage of invoice ${invoice.key}, or the secret of its part, is not known`);
-        upstream.fulfill(effect.part, sharedSecret, invoice.preimage);
+        upstream.fulfill(effect.part, sharedSecret, preimage);
         return;
       }
       case 'failPart': {
@@ -428,5 +423,3 @@ export class InvoiceRegistry {
     for (const key of now) this.#byPart.set(key, invoice);
   }
 }
-
-const isPaid = (invoice: LiveInvoice): boolean => invoiceRecord(storedInvoice(invoice)).status === 'paid';

@@ -1,4 +1,6 @@
 import { equals } from 'uint8arrays';
+import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
+import { ampPartsOf } from '../../../../machines/invoice/amp.ts';
 import type { InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
 import {
   createInvoiceActor,
@@ -10,9 +12,12 @@ import {
 } from '../../../../machines/invoice/invoice.ts';
 import { knowsSecret, MIN_BLOCKS_TO_FULFILL } from '../../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { combineShares, deriveChild } from '../../../../protocols/onion/amp.ts';
 import type { FinalPayload } from '../../../../protocols/onion/payload.ts';
 import { LiveActor } from '../../../common/runtime/live-actor.ts';
 import { hashKey, type StoredInvoice } from '../storage/invoice-store.ts';
+import { htlcKey } from '../switch/htlc-key.ts';
+import { ampReceiptHash } from './amp-ids.ts';
 import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
 
 /** An invoice in memory. It consists of the invoice's actor and of extra data that is kept outside the statechart. */
@@ -32,7 +37,7 @@ export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'pre
 function newInvoice(
   asked: Pick<
     InvoiceData,
-    'paymentHash' | 'paymentSecret' | 'amountMsat' | 'minFinalCltvExpiryDelta' | 'isHold' | 'expiresAtMs'
+    'paymentHash' | 'paymentSecret' | 'amountMsat' | 'minFinalCltvExpiryDelta' | 'isHold' | 'expiresAtMs' | 'amp'
   >,
   rest: Omit<StoredInvoice, 'state' | 'data' | 'partSecrets'>,
 ): LiveInvoice {
@@ -42,6 +47,7 @@ function newInvoice(
     deadlineMs: undefined,
     receivedMsat: undefined,
     paidAtMs: undefined,
+    taken: undefined,
     ...asked,
   };
   const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
@@ -52,9 +58,10 @@ export function requestedInvoice(request: InvoiceRequest, made: MadeInvoice, cre
   const { amountMsat, hold, description, descriptionHash, price, tokenId, isTemporary = false } = request;
   const { text: invoice, preimage, isHidden, ...terms } = made;
   const texts = { invoice, description, descriptionHash };
+  const hasOwnHints = request.routeHints && true;
   return newInvoice(
-    { amountMsat, isHold: hold !== undefined, ...terms },
-    { preimage, price, createdAtMs, tokenId, isTemporary, isHidden, customRecords: [], ...texts },
+    { amountMsat, isHold: hold !== undefined, amp: request.isAmp === true ? { kind: 'invoice' } : undefined, ...terms },
+    { preimage, price, createdAtMs, tokenId, isTemporary, isHidden, hasOwnHints, customRecords: [], ...texts },
   );
 }
 
@@ -92,6 +99,56 @@ export function spontaneousInvoice(
   );
 }
 
+/** What the first HTLC of an AMP set tells us. */
+interface NewSet extends Pick<StoredInvoice, 'customRecords' | 'createdAtMs'> {
+  readonly setId: Uint8Array;
+  readonly paymentSecret: Uint8Array;
+}
+
+/** Creates the record of an AMP set. It has the terms of its reusable `invoice`, or else those of a keysend payment. */
+export function ampSet({ setId, paymentSecret, ...rest }: NewSet, invoice: LiveInvoice | undefined): LiveInvoice {
+  const terms = invoice?.actor.data;
+  return newInvoice(
+    {
+      paymentHash: ampReceiptHash(setId),
+      paymentSecret,
+      amountMsat: terms?.amountMsat,
+      minFinalCltvExpiryDelta: terms?.minFinalCltvExpiryDelta ?? MIN_BLOCKS_TO_FULFILL,
+      isHold: false,
+      expiresAtMs: terms?.expiresAtMs,
+      amp: { kind: 'set', setId, invoiceHash: terms?.paymentHash },
+    },
+    {
+      preimage: undefined,
+      invoice: undefined,
+      description: invoice?.description,
+      price: invoice?.price,
+      tokenId: invoice?.tokenId,
+      isTemporary: false,
+      ...rest,
+    },
+  );
+}
+
+export const isSetOf = ({ actor: { data } }: LiveInvoice, invoiceHash: Uint8Array): boolean =>
+  data.amp?.kind === 'set' && data.amp.invoiceHash !== undefined && equals(data.amp.invoiceHash, invoiceHash);
+
+/** Returns whether this is an AMP set that has failed. Nothing is kept of such a set, and nobody is told about it. */
+export const isFailedSet = ({ actor: { state, data } }: LiveInvoice): boolean =>
+  data.amp?.kind === 'set' && (state === 'open' || state === 'cancelled');
+
+/**
+ * Returns the preimage with which to fulfill a part. For an AMP set, the first call also notes the root, so that it is
+ * stored in the same turn. Later, some of the shares may be gone with their HTLCs.
+ */
+export function preimageOfPart(invoice: LiveInvoice, htlc: HtlcLocation): Uint8Array | undefined {
+  const { amp, parts } = invoice.actor.data;
+  if (amp === undefined) return invoice.preimage;
+  invoice.preimage ??= combineShares(ampPartsOf(parts).map(({ rootShare }) => rootShare));
+  const share = parts.find((part) => htlcKey(part) === htlcKey(htlc))?.amp;
+  return share && deriveChild(invoice.preimage, share).preimage;
+}
+
 /**
  * Returns a secret substitute for the payment hash, if an HTLC matches a blinded invoice but did not arrive over the
  * invoice's blinded paths. The caller looks up and records the HTLC under the substitute hash, so we behave as if the
@@ -127,7 +184,7 @@ export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoic
 /** Converts an in-memory invoice to the form in which it is stored in the database. */
 export function storedInvoice(live: LiveInvoice): StoredInvoice {
   const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
-  const { isHidden, descriptionHash, price } = live;
+  const { isHidden, hasOwnHints, descriptionHash, price } = live;
   const { state, data } = actor;
   return {
     state,
@@ -142,6 +199,7 @@ export function storedInvoice(live: LiveInvoice): StoredInvoice {
     tokenId,
     isTemporary,
     isHidden,
+    hasOwnHints,
     customRecords,
   };
 }

@@ -12,6 +12,9 @@ const MAX_ROUTE_HINTS = 4;
 /** Returns whether gossip shows the channel as usable for payments to us. */
 export const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
 
+export const routeHintOf = ({ peer, inbound }: OwnChannel): RouteHint | undefined =>
+  inbound && { nodeId: bytesOf(peer), ...inbound };
+
 export function routeHints(directory: ChannelDirectory): RouteHint[] {
   const open = directory.inboundCandidates((own) => isInGossip(own) || own.inbound !== undefined);
   const unannounced = open.filter(({ isAnnounced }) => !isAnnounced);
@@ -19,9 +22,7 @@ export function routeHints(directory: ChannelDirectory): RouteHint[] {
   // channel immediately, but takes about 20 minutes to re-enable the channel in gossip.
   const disabled = open.filter(({ isAnnounced, isDisabledByPeer }) => isAnnounced && isDisabledByPeer === true);
   const hinted = [unannounced, disabled].flatMap((channels) => hintedAmong(channels, (channel) => channel));
-  return hinted
-    .slice(0, MAX_ROUTE_HINTS)
-    .flatMap(({ peer, inbound }) => (inbound === undefined ? [] : [{ nodeId: bytesOf(peer), ...inbound }]));
+  return hinted.slice(0, MAX_ROUTE_HINTS).flatMap((channel) => routeHintOf(channel) ?? []);
 }
 
 /**

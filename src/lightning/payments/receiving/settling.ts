@@ -19,6 +19,8 @@ export function preimageFor({ data, preimage }: StoredInvoice, given: Uint8Array
     const message = 'the preimage does not belong to this invoice: its SHA-256 is another payment hash';
     throw new PaymentError('preimage_wrong', message, { paymentHash });
   }
+  if (data.amp !== undefined)
+    throw new PaymentError('invoice_not_accepted', 'AMP payments settle automatically', { paymentHash });
   const known = given ?? preimage;
   if (known === undefined) {
     const message = 'expected the preimage: this node does not have it, since the invoice was made with its hash only';
@@ -26,6 +28,8 @@ export function preimageFor({ data, preimage }: StoredInvoice, given: Uint8Array
   }
   return known;
 }
+
+export const isPaid = ({ actor }: LiveInvoice): boolean => statusOf(actor) === 'paid';
 
 /** Returns whether a channel close has made it unsafe to settle the invoice's pending HTLCs. */
 export const isLost = ({ actor }: LiveInvoice, directory: Pick<ChannelDirectory, 'lossOf'>): boolean =>

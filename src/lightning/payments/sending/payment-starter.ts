@@ -110,6 +110,9 @@ export class PaymentStarter {
     const plan = planKeysend(request, randomBytes, actors.moment());
     if (request.preimage !== undefined && actors.payments.stateOf(plan.paymentHash) === 'succeeded')
       throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
+    // The payee would learn the preimage, and could keep the invoice's payment if that passes through its node.
+    if (request.preimage !== undefined && actors.invoices.get(plan.paymentHash) !== undefined)
+      throw new PaymentError('preimage_used', 'an invoice of this node has this preimage: choose a new, random one');
     return this.#start(plan, tokenId, { label, key });
   }
 

@@ -21,16 +21,28 @@ export interface InvoiceSecrets {
 }
 
 /**
- * Shortens an invoice string for storage, by replacing the payment hash with `*` and the payment secret with `#`.
- * Neither character can occur in an invoice.
+ * The fields that most of our invoices have: the default expiry with the default final CLTV delta, and the features.
+ * Without them, a page of the database holds three paid invoices with short descriptions, and not two.
+ */
+const [USUAL_TIMES, USUAL_FEATURES] = ['xqrrsscqpc', '9qyysgq'];
+
+/**
+ * Shortens an invoice string for storage, by replacing the payment hash with `*`, the payment secret with `#`, and the
+ * usual fields with `@` and `!`. None of these characters can occur in an invoice.
  */
 export function invoiceText(invoice: string | undefined, secrets: InvoiceSecrets): string | undefined {
-  const text = invoice?.replace(spelled(secrets.paymentHash), '*');
+  const text = invoice
+    ?.replace(spelled(secrets.paymentHash), '*')
+    .replace(USUAL_TIMES, '@')
+    .replace(USUAL_FEATURES, '!');
   return secrets.paymentSecret === undefined ? text : text?.replace(spelled(secrets.paymentSecret), '#');
 }
 
 export const readInvoice = (text: string | null, { paymentHash, paymentSecret }: InvoiceSecrets): string | undefined =>
-  text?.replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
+  text
+    ?.replace('@', USUAL_TIMES)
+    .replace('!', USUAL_FEATURES)
+    .replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
 
 /**
  * Encodes a route as text. The route's totals come first, then one entry per hop, with semicolons as separators. For

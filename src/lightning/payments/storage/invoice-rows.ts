@@ -1,17 +1,21 @@
 /** Decodes the rows of the tables `invoices` and `invoice_parts`. */
 import { equals } from 'uint8arrays';
+import type { AmpTerms } from '../../../../machines/invoice/amp.ts';
 import { invoiceMachine, type InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
 import type { InvoicePart } from '../../../../machines/invoice/invoice.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { deriveChild } from '../../../../protocols/onion/amp.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
 import { rawTlvStream } from '../../../../protocols/wire/tlv.ts';
 import { InvalidValue } from '../../../common/storage/damaged-rows.ts';
 import { checkColumns, isDecimal, RowReader, stateOf } from '../../../common/storage/row-reader.ts';
 import type { Conversion } from '../../rates/rate.ts';
+import { ampReceiptHash } from '../receiving/amp-ids.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { readInvoice, type InvoiceSecrets } from './compact-texts.ts';
 import type { StoredInvoice } from './invoice-store.ts';
+import { ampPartCodec, readTakenParts } from './taken-parts.ts';
 
 export interface InvoiceRow {
   readonly payment_hash: Uint8Array;
@@ -37,6 +41,10 @@ export interface InvoiceRow {
   readonly is_hidden: number | null;
   readonly custom_records: Uint8Array | null;
   readonly taken_parts: string | null;
+  readonly has_own_hints: number | null;
+  readonly is_amp_invoice: number | null;
+  readonly amp_set_id: Uint8Array | null;
+  readonly amp_invoice: Uint8Array | null;
 }
 
 interface PartRow {
@@ -46,6 +54,9 @@ interface PartRow {
   readonly amt_to_forward_msat: Msat;
   readonly cltv_expiry: number;
   readonly shared_secret: Uint8Array;
+  readonly accepted_ms: number | null;
+  readonly accepted_height: number | null;
+  readonly amp: Uint8Array | null;
 }
 
 /** Only an invoice in one of these states has HTLCs. */
@@ -60,25 +71,28 @@ export const invoiceRows = new RowReader<InvoiceRow, StoredInvoice>({
     const parts = WITH_PARTS.includes(row.state) ? database.all<PartRow>(sql, row.payment_hash) : [];
     if (row.state === 'held' && parts.length === 0) throw new InvalidValue('its HTLCs are missing');
     for (const part of parts) checkColumns(part);
-    readTakenParts(row.taken_parts);
-    // A channel would refuse to fulfill an HTLC with a wrong preimage.
-    const mayBePaid = (row.state === 'open' || parts.length > 0) && row.invoice !== null && row.preimage.length > 0;
-    if (mayBePaid && !equals(sha256(row.preimage), row.payment_hash))
-      throw new InvalidValue('its preimage does not match its payment hash');
-    return fromRows(row, parts);
+    const stored = fromRows(row, parts);
+    checkPreimages(row, stored.data.parts);
+    return stored;
   },
 });
 
-/**
- * Encodes the channel and amount of each part, for the invoice's `taken_parts` column. The ledger needs this copy
- * because a part's own row is deleted once its HTLC is resolved.
- */
-export const takenParts = (parts: readonly InvoicePart[]): string =>
-  JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
+/** A channel would refuse to fulfill an HTLC with a wrong preimage. */
+function checkPreimages(row: InvoiceRow, parts: readonly InvoicePart[]): void {
+  const isWrong = ({ amp }: InvoicePart): boolean =>
+    amp === undefined || !equals(deriveChild(row.preimage, amp).paymentHash, amp.paymentHash);
+  if (row.amp_set_id !== null && row.state === 'settling' && parts.some(isWrong))
+    throw new InvalidValue('its root does not yield the preimages of its HTLCs');
+  const mayBePaid = (row.state === 'open' || parts.length > 0) && row.invoice !== null && row.preimage.length > 0;
+  if (mayBePaid && !equals(sha256(row.preimage), row.payment_hash))
+    throw new InvalidValue('its preimage does not match its payment hash');
+}
 
-export function readTakenParts(text: string | null): Pick<InvoicePart, 'channelIndex' | 'amountMsat'>[] {
-  const pairs = JSON.parse(text ?? '[]') as [number, string][];
-  return pairs.map(([channelIndex, amount]) => ({ channelIndex, amountMsat: BigInt(amount) }));
+function ampTermsOf(row: InvoiceRow): AmpTerms | undefined {
+  if (row.amp_set_id === null) return row.is_amp_invoice === 1 ? { kind: 'invoice' } : undefined;
+  if (!equals(ampReceiptHash(row.amp_set_id), row.payment_hash))
+    throw new InvalidValue('its set id does not match its payment hash');
+  return { kind: 'set', setId: row.amp_set_id, invoiceHash: row.amp_invoice ?? undefined };
 }
 
 export function readPrice(text: string): Conversion {
@@ -100,6 +114,8 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     amountMsat: part.amount_msat,
     amtToForwardMsat: part.amt_to_forward_msat,
     cltvExpiry: part.cltv_expiry,
+    ...(part.accepted_ms !== null && { accepted: { atMs: part.accepted_ms, blockHeight: part.accepted_height ?? 0 } }),
+    ...(part.amp !== null && { amp: decode(ampPartCodec, part.amp) }),
   }));
   return {
     state: row.state,
@@ -115,6 +131,8 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
       deadlineMs: row.deadline_ms ?? undefined,
       receivedMsat: row.received_msat ?? undefined,
       paidAtMs: row.paid_ms ?? undefined,
+      taken: readTakenParts(row.taken_parts, row.created_ms),
+      amp: ampTermsOf(row),
     },
     preimage: row.preimage.length === 0 ? undefined : row.preimage,
     partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
@@ -126,6 +144,7 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     tokenId: row.token_id ?? undefined,
     isTemporary: row.is_temporary === 1,
     isHidden: row.is_hidden === null ? undefined : row.is_hidden === 1,
+    hasOwnHints: row.has_own_hints === 1 || undefined,
     customRecords: row.custom_records === null ? [] : decode(rawTlvStream, row.custom_records),
   };
 }

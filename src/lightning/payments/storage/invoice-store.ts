@@ -12,9 +12,10 @@ import type { InvoiceRecord, InvoiceStatus, Page } from '../records.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { Archived } from './archived.ts';
 import { invoiceText } from './compact-texts.ts';
-import { invoiceRows, takenParts, type InvoiceRow } from './invoice-rows.ts';
+import { invoiceRows, type InvoiceRow } from './invoice-rows.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { storedText } from './schema.ts';
+import { ampPartCodec, takenPartsText } from './taken-parts.ts';
 
 /**
  * An invoice as stored in the database: the statechart's state and data, plus secrets and strings that are kept outside
@@ -23,11 +24,14 @@ import { storedText } from './schema.ts';
 export interface StoredInvoice {
   readonly state: InvoiceState;
   readonly data: InvoiceData;
-  /** Undefined for a hold invoice whose owner has not provided the preimage yet. */
+  /**
+   * Undefined for an AMP invoice, and for a hold invoice whose owner has not provided the preimage yet. A complete AMP
+   * set has its root here, from which the preimages of its HTLCs derive.
+   */
   readonly preimage: Uint8Array | undefined;
   /** For each part, the onion secret that we share with the sender. Keyed by the part's `htlcKey`. */
   readonly partSecrets: ReadonlyMap<string, Uint8Array>;
-  /** The invoice string. Undefined for a keysend payment. */
+  /** The invoice string. Undefined for a keysend payment and for an AMP set. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   readonly descriptionHash?: Uint8Array | undefined;
@@ -42,7 +46,9 @@ export interface StoredInvoice {
    * for an invoice without blinded paths.
    */
   readonly isHidden?: boolean | undefined;
-  /** The custom TLV records of a keysend payment. */
+  /** True if the caller chose the route hints, which we then never replace. */
+  readonly hasOwnHints?: boolean | undefined;
+  /** The custom TLV records of a keysend payment, or of the first HTLC of an AMP set. */
   readonly customRecords: readonly RawRecord[];
 }
 
@@ -52,6 +58,8 @@ const NOT_KNOWN = new Uint8Array();
 export interface InvoiceQuery extends Page {
   readonly status?: InvoiceStatus;
   readonly offerId?: string;
+  /** Selects the payments of the AMP invoice with this payment hash. */
+  readonly ampInvoice?: Uint8Array;
 }
 
 export interface InvoiceList {
@@ -189,14 +197,16 @@ export class InvoiceStore {
    */
   save(stored: StoredInvoice, partsBefore: readonly InvoicePart[] | undefined): void {
     const { state, data, preimage = NOT_KNOWN, customRecords } = stored;
-    const taken = state === 'settling' ? takenParts(data.parts) : undefined;
+    const taken = data.taken && takenPartsText(data.taken, stored.createdAtMs);
     const progress = [state, preimage, data.totalMsat, data.deadlineMs, data.receivedMsat, data.paidAtMs, taken];
     if (partsBefore === undefined) {
+      const set = data.amp?.kind === 'set' ? data.amp : undefined;
       this.#database.run(
         `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, taken_parts,
            payment_hash, invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold,
-           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records, description_hash, price)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+           created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records, description_hash, price,
+           has_own_hints, is_amp_invoice, amp_set_id, amp_invoice)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
         invoiceText(stored.invoice, data),
@@ -213,11 +223,15 @@ export class InvoiceStore {
         customRecords.length === 0 ? undefined : encode(rawTlvStream, customRecords),
         stored.descriptionHash,
         stored.price && JSON.stringify(stored.price),
+        stored.hasOwnHints,
+        data.amp?.kind === 'invoice' || undefined,
+        set?.setId,
+        set?.invoiceHash,
       );
     } else {
       this.#database.run(
         `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?,
-           taken_parts = COALESCE(taken_parts, ?) WHERE payment_hash = ?`,
+           taken_parts = COALESCE(?, taken_parts) WHERE payment_hash = ?`,
         ...progress,
         data.paymentHash,
       );
@@ -240,14 +254,15 @@ export class InvoiceStore {
     }
   }
 
-  list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
+  list({ status, offerId, ampInvoice, ...page }: InvoiceQuery = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
     // To filter by channel, scan the invoices in time order, check whether each was paid over the channel, and stop
     // once the page is full. Collecting all of the channel's invoices first could be slow, since one channel may
     // account for most invoices.
     if (page.channelIndex !== undefined) conditions.push([paidOver('?'), page.channelIndex, page.channelIndex]);
     if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
-    const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
+    if (ampInvoice !== undefined) conditions.push(['amp_invoice = ?', ampInvoice]);
+    const totals = (page.channelIndex ?? offerId ?? ampInvoice) === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
     return { total, invoices: invoiceRows.all(this.#database, rows).map(invoiceRecord), next };
   }
@@ -255,8 +270,8 @@ export class InvoiceStore {
   #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {
     this.#database.run(
       `INSERT INTO invoice_parts (channel_index, htlc_u64, payment_hash, amount_msat, amt_to_forward_msat, cltv_expiry,
-         shared_secret)
-       VALUES (?, ?, ?, ?, ?, ?, ?)`,
+         shared_secret, accepted_ms, accepted_height, amp)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       part.channelIndex,
       u64(part.id),
       paymentHash,
@@ -264,6 +279,9 @@ export class InvoiceStore {
       part.amtToForwardMsat,
       part.cltvExpiry,
       sharedSecret,
+      part.accepted?.atMs,
+      part.accepted?.blockHeight,
+      part.amp && encode(ampPartCodec, part.amp),
     );
   }
 }

@@ -1,8 +1,11 @@
+import { hexOf } from '../../../../protocols/hex.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { unlessDamaged } from '../../../common/storage/damaged-rows.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { HopPayload } from '../../routing/hop-payloads.ts';
 import { SuccessActions } from '../addresses/success-actions.ts';
+import { PaymentError } from '../errors.ts';
+import { ampReceiptHash } from '../receiving/amp-ids.ts';
 import { invoiceRecord } from '../receiving/invoice-record.ts';
 import type {
   ForwardStatus,
@@ -100,6 +103,14 @@ export class PaymentsReader {
     const invoice = this.stores.invoices.get(paymentHash);
     if (invoice !== undefined) return this.completeInvoice(invoiceRecord(invoice));
     throw missing(this.archived, ['invoice'], paymentHash);
+  }
+
+  /** Returns the receipt of an AMP payment, or throws a `PaymentError` with the code `invoice_unknown`. */
+  getAmpReceipt(setId: Uint8Array): InvoiceRecord {
+    const hash = ampReceiptHash(setId);
+    if ((this.stores.invoices.get(hash)?.data.amp ?? this.archived.invoice(hash)) !== undefined)
+      return this.getInvoice(hash);
+    throw new PaymentError('invoice_unknown', `no received AMP payment has the set id ${hexOf(setId)}`);
   }
 
   /** Returns the invoice with this label, if there is one. */

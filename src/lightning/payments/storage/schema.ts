@@ -310,4 +310,19 @@ export const paymentsMigrations: readonly Migration[] = [
       CREATE INDEX payment_part_hashes_of ON payment_part_hashes (payment_hash);
     `,
   },
+  {
+    name: 'AMP, route hints of the caller, and the times of HTLCs',
+    sql: `
+      ALTER TABLE invoices ADD COLUMN has_own_hints INTEGER;
+      ALTER TABLE invoices ADD COLUMN is_amp_invoice INTEGER;
+      -- The receipt of an AMP payment has a set id, and the payment hash of its invoice unless it was spontaneous.
+      ALTER TABLE invoices ADD COLUMN amp_set_id BLOB;
+      ALTER TABLE invoices ADD COLUMN amp_invoice BLOB;
+      CREATE INDEX amp_sets ON invoices (created_ms) WHERE amp_set_id IS NOT NULL;
+      CREATE INDEX amp_sets_of_invoice ON invoices (amp_invoice, created_ms) WHERE amp_invoice IS NOT NULL;
+      ALTER TABLE invoice_parts ADD COLUMN accepted_ms INTEGER;
+      ALTER TABLE invoice_parts ADD COLUMN accepted_height INTEGER;
+      ALTER TABLE invoice_parts ADD COLUMN amp BLOB;
+    `,
+  },
 ];

@@ -39,7 +39,8 @@ it('has payments, keysends and refunds, and nothing of unpaid invoices or probes
   expect([await ofAlice(), await ofBob()]).toEqual([[], []]);
 
   const { paymentHash } = await pay(alice, bob);
-  expect((await ofBob()).map(({ data }) => data)).toEqual((await bob.invoices({ paymentHash })).invoices);
+  const [paid] = (await bob.invoices({ paymentHash })).invoices;
+  expect((await ofBob()).map(({ data }) => data)).toEqual([{ ...paid, htlcs: undefined }]);
   expect((await ofAlice()).map(({ data }) => data)).toEqual([await alice.payment({ paymentHash })]);
   await alice.keysend({ nodeId: bob.nodeId, amountMsat: 7n });
   await bob.refund({ paymentHash, invoice: (await alice.invoice({ amountMsat: 1_000n })).invoice });

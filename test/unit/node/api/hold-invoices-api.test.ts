@@ -18,11 +18,13 @@ beforeEach(() => {
 });
 afterEach(() => finish(net));
 
+const noChannels = { channels: { get: () => undefined }, channelStore: { loadIfSound: () => undefined } };
+
 /** The answer as a client gets it. */
 const sent = (answer: Output<'settleinvoice'>): unknown => z.encode(contract.settleinvoice.output as z.ZodType, answer);
 
 it('a hold invoice is made, settled and shown through the API', async () => {
-  const api = holdInvoicesApi(someParts({ payments: net.node('bob').hub, rates }));
+  const api = holdInvoicesApi(someParts({ payments: net.node('bob').hub, rates, ...noChannels }));
   const preimage = '07'.repeat(32);
   const paymentHash = hexOf(sha256(new Uint8Array(32).fill(7)));
   const made = await after(
@@ -36,8 +38,11 @@ it('a hold invoice is made, settled and shown through the API', async () => {
 });
 
 it('a token with limits settles only its own hold invoices, or those whose preimage it has', async () => {
-  const api = holdInvoicesApi(someParts({ payments: net.node('bob').hub, rates }));
-  const [shop, other] = [{ id: 1 } as Token, { id: 2 } as Token];
+  const api = holdInvoicesApi(someParts({ payments: net.node('bob').hub, rates, ...noChannels }));
+  const [shop, other] = [
+    { id: 1, can: ['invoice'] } as unknown as Token,
+    { id: 2, can: ['invoice'] } as unknown as Token,
+  ];
   const held = async (terms: { paymentHash?: string }, maker?: Token): Promise<string> => {
     const { invoice, paymentHash } = await after(net, api.holdinvoice({ amountMsat: 1_000n, ...terms }, maker));
     await after(net, net.node('alice').hub.pay({ invoice: invoice! }));

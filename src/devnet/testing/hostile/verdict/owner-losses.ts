@@ -37,7 +37,9 @@ export class OwnerLosses {
     this.#channels = statement.channels.filter(({ data }) =>
       owners.some(({ nodeId }) => nodeId === hexOf(data.remoteNodeId)),
     );
-    this.#seenWhole = new Set(payments.flatMap(({ kind, hash }) => (kind === 'onward' ? [] : hexOf(hash))));
+    this.#seenWhole = new Set(
+      payments.flatMap(({ kind, hash, amp }) => (kind === 'onward' ? [] : hexOf(amp?.receiptHash ?? hash))),
+    );
   }
 
   /** Payments, pushes and the outside wallet change what the node should own by this much. */

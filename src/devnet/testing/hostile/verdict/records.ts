@@ -71,8 +71,10 @@ export function recordFaults(evidence: Evidence): string[] {
     ...lightning.flatMap(({ kind, reference }) =>
       (kind === 'receipt' && !paid.has(reference)) || (kind === 'payment' && !told.has(reference)) ? reference : [],
     ),
-    ...evidence.payments.flatMap(({ kind, hash, incoming }) =>
-      kind === 'receive' && incoming?.removal === 'fulfilled' && !paid.has(hexOf(hash)) ? hexOf(hash) : [],
+    ...evidence.payments.flatMap(({ kind, hash, incoming, amp }) =>
+      kind === 'receive' && incoming?.removal === 'fulfilled' && !paid.has(hexOf(amp?.receiptHash ?? hash))
+        ? hexOf(hash)
+        : [],
     ),
   ];
   const paidTwice = [...deeds.trade.orders].filter(
@@ -87,6 +89,11 @@ export function recordFaults(evidence: Evidence): string[] {
     }),
     ...statement.channels.flatMap(({ data }) => zeroFeeFaults(owner.name, data)),
     ...untold.map((hash) => `${owner.name}: the event log lacks a payment, ${hash.slice(0, 8)}`),
+    ...evidence.payments.flatMap(({ amp, incoming, number }) =>
+      amp?.isUnpayable === true && incoming?.removal === 'fulfilled'
+        ? `${owner.name} has settled payment ${number}, which belongs to a flawed AMP set`
+        : [],
+    ),
     ...paidTwice.map(([label]) => `${owner.name} was paid twice for its ${label}`),
   ];
 }

@@ -106,6 +106,6 @@ it.each([
   const list = await api(shop).invoices({ paymentHash });
   const [invoice] = list.invoices;
   expect([invoice?.status, invoice?.message, invoice?.records?.length]).toEqual(['paid', message, records.length]);
-  expect((await api(shop).feed({ limit: 1 })).events[0]?.data).toEqual(invoice);
+  expect((await api(shop).feed({ limit: 1 })).events[0]?.data).toEqual({ ...invoice, htlcs: undefined });
   expect(/payer's message +(.*)/.exec(render('invoices', list))?.[1]).toBe(message?.replace('\n', '\ufffd'));
 });

@@ -24,7 +24,13 @@ const hexOfText = (text: string): string => Buffer.from(text).toString('hex');
 
 const apiOf = ({ hub }: FakeNode) => {
   const store = { alias: () => undefined, nodeIds: () => [] };
-  const parts = { payments: hub, buyer: hub, gossip: { store }, channels: { all: () => [] } };
+  const parts = {
+    payments: hub,
+    buyer: hub,
+    gossip: { store },
+    channels: { all: () => [], get: () => undefined },
+    channelStore: { loadIfSound: () => undefined },
+  };
   return paymentsApi(parts as unknown as ApiNode);
 };
 

@@ -16,7 +16,13 @@ afterEach(() => finish(net));
 
 it('a token refunds an invoice that it made by its first digits, and not that of another', async () => {
   const [shop, payer] = [net.node('shop'), net.node('payer')];
-  const parts = { payments: shop.hub, slots: { inbound: shop.hub }, gossip: { store: { alias: () => undefined } } };
+  const parts = {
+    payments: shop.hub,
+    slots: { inbound: shop.hub },
+    gossip: { store: { alias: () => undefined } },
+    channels: { get: () => undefined },
+    channelStore: { loadIfSound: () => undefined },
+  };
   const api = { ...paymentsApi(parts as unknown as ApiNode), ...payApi(parts as unknown as ApiNode) };
   const limits = { budget: undefined, expiresAtMs: undefined };
   const [one, two] = ['one', 'two'].map(
