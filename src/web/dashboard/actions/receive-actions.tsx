@@ -15,7 +15,7 @@ import { Badge } from '../ui/badge.tsx';
 import { Scannable } from '../ui/code.tsx';
 import { Problem, Warnings } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
-import { amountOrPrice } from './fields.ts';
+import { amountOrPrice, countField, listField, optionalText, type Fields } from './fields.ts';
 import { Arrivals } from './wallet-actions.tsx';
 
 type Invoice = Output<'invoices'>['invoices'][number];
@@ -42,8 +42,7 @@ export function Receive({ client }: { readonly client: NodeClient }) {
         const terms = { ...amountOrPrice(fields), description: fields.description ?? '' };
         const link =
           fields.onchain === undefined ? undefined : await client.call('receive', { withoutOffer: true, ...terms });
-        const made =
-          link ?? (await client.call('invoice', { ...terms, ...(fields.blind !== undefined && { blind: true }) }));
+        const made = link ?? (await client.call('invoice', { ...terms, ...furtherTerms(fields) }));
         const named =
           made.hidden === false
             ? "The invoice reveals this node's id, since no peer can introduce a blinded path."
@@ -65,12 +64,20 @@ export function Receive({ client }: { readonly client: NodeClient }) {
   );
 }
 
+const furtherTerms = (fields: Fields) => ({
+  ...(fields.blind !== undefined && { blind: true }),
+  ...(fields.amp !== undefined && { amp: true }),
+  ...(optionalText(fields, 'delta') && { finalCltvDelta: countField(fields, 'delta') }),
+  routeHints: listField(fields, 'hints'),
+  preimage: optionalText(fields, 'preimage'),
+});
+
 function priceNotice({ provider, alias, priceMsat, feePpm }: NonNullable<Output<'invoice'>['jit']>): string {
   const share = feePpm === undefined ? '' : `${feePpm / 10_000} % of the amount, and at least `;
   return `This payment buys a channel from ${nameOr(alias, provider)}, which deducts ${share}${satText(msatOf(priceMsat))}.`;
 }
 
-/** `receive` makes no invoice with blinded paths, so each choice hides the other. */
+/** `receive` takes none of the further terms, so each choice hides the other. */
 function Ways() {
   const [isOnchain, isBlind] = [useSignal(false), useSignal(false)];
   return (
@@ -84,6 +91,19 @@ function Ways() {
         <Check name="blind" state={isBlind}>
           Hide this node behind blinded paths
         </Check>
+      )}
+      {!isOnchain.value && (
+        <details>
+          <summary>Advanced</summary>
+          <Check name="amp">Accept any number of AMP payments</Check>
+          <Field
+            name="hints"
+            label="Route hints"
+            hint="Your channels, or node:channel:base:ppm:delta. Join hops with +."
+          />
+          <Field name="delta" label="Final CLTV delta" inputMode="numeric" hint="24 to 1032 blocks." />
+          <Field name="preimage" label="Preimage" hint="32 random bytes in hex." />
+        </details>
       )}
     </>
   );
@@ -112,7 +132,7 @@ export function LiveInvoice(props: {
   const loader = useLoader(
     paymentHash,
     (abort) => client.call('invoices', { paymentHash }, abort),
-    (event) => event.type === 'invoice' && event.paymentHash === paymentHash,
+    (event) => event.type === 'invoice' && [event.paymentHash, event.ampInvoice].includes(paymentHash),
     REFRESH_MS,
   );
   const latest = loader.data.value?.invoices[0] ?? props.invoice;
@@ -148,7 +168,11 @@ export function LiveInvoice(props: {
       <div role="status" class="asked">
         {status === 'open' ? (
           <>
-            <Badge tone="busy">Waiting for the payment</Badge>
+            <Badge tone="busy">
+              {latest.amp === true
+                ? `Payments so far: ${(loader.data.value?.total ?? 1) - 1}`
+                : 'Waiting for the payment'}
+            </Badge>
             {expiresAt !== undefined && <Countdown endMs={expiresAt * 1_000} />}
           </>
         ) : (

@@ -10,6 +10,7 @@ import { DialogButton, Result } from '../../ui/dialog.tsx';
 import { Id } from '../../ui/id.tsx';
 import { SequenceLink } from '../../ui/sequence-link.tsx';
 import { Ago } from '../../ui/time.tsx';
+import { InvoiceHtlcs } from './invoice-htlcs.tsx';
 import { Listing } from './listing.tsx';
 import { WhatFor } from './what-for.tsx';
 
@@ -42,6 +43,7 @@ export function Invoices() {
 function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices'>['invoices'][number] }) {
   const { client, of } = props;
   const { paymentHash, createdAt, description, label, invoice, amountMsat, paidMsat, status } = of;
+  const amp = of.amp === true ? 'AMP invoice' : of.setId && 'AMP payment';
   const refundStatus = refundStatusOf(of);
   return (
     <tr>
@@ -52,8 +54,8 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
         <Id of={paymentHash} what="payment hash" />
       </th>
       <WhatFor
-        isKeysend={invoice === undefined}
-        description={description}
+        isKeysend={invoice === undefined && amp === undefined}
+        description={amp === undefined ? description : `${amp}${description ? `: ${description}` : ''}`}
         label={label}
         note={of.payerNote ?? of.message}
       />
@@ -80,9 +82,9 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
             </DialogButton>
           </>
         )}{' '}
-        <Refund client={client} invoice={of} />
+        <InvoiceHtlcs of={of} /> <Refund client={client} invoice={of} />
       </td>
-      <td>{status !== 'open' && <SequenceLink paymentHash={paymentHash} />}</td>
+      <td>{status !== 'open' && amp === undefined && <SequenceLink paymentHash={paymentHash} />}</td>
     </tr>
   );
 }
