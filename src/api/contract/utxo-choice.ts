@@ -37,7 +37,7 @@ export const freezeMethods = {
   freezeutxo: freezing(
     'freeze',
     'Keep UTXOs from being spent',
-    'The node spends a frozen UTXO for nothing, not even for a force close. It therefore refuses to freeze UTXOs ' +
+    'The node never spends a frozen UTXO, not even for a force close. It therefore refuses to freeze UTXOs ' +
       'that the fee reserve needs.',
     '4899390',
   ),

@@ -36,22 +36,17 @@ export interface AnnouncedChannel {
   readonly policy: Omit<ForwardingPolicy, 'htlcMaximumMsat'> & Partial<Pick<ForwardingPolicy, 'htlcMaximumMsat'>>;
 }
 
-/** The contents of one of our `channel_update`s. */
-export interface OwnUpdate extends EdgePolicy {
-  readonly inboundFee?: InboundFee | undefined;
-}
-
 /** An update that waits for the rate limit. */
 export interface DelayedUpdate {
   readonly untilMs: number;
   /** The policy that others know meanwhile. */
-  readonly known: OwnUpdate;
+  readonly known: EdgePolicy;
 }
 
 export interface AnnouncerOptions extends NodeAnnouncerOptions {
   readonly chainHash: Uint8Array;
   /** Returns the policy that an earlier run published last for a channel, if that is known. */
-  readonly lastPolicy: (shortChannelId: bigint, direction: Direction) => OwnUpdate | undefined;
+  readonly lastPolicy: (shortChannelId: bigint, direction: Direction) => EdgePolicy | undefined;
   /** Sends a message to the channel's peer alone. */
   readonly sendToPeer: (peer: NodeId, message: Uint8Array) => void;
   readonly times?: Partial<AnnouncerTimes>;
@@ -63,9 +58,9 @@ interface Entry {
    * The policy that was published last, or sent to the peer before the announcement. Undefined if others may have lost
    * it.
    */
-  told: OwnUpdate | undefined;
+  told: EdgePolicy | undefined;
   /** The last update that reached anybody. Unlike `told`, it is kept while the peer is offline. */
-  delivered: OwnUpdate | undefined;
+  delivered: EdgePolicy | undefined;
   readonly pace: Pace;
   delayed: DelayedUpdate | undefined;
   toldTheWorld: boolean;
@@ -327,7 +322,7 @@ export class Announcer {
    * only in its time and in `dont_forward` (`IsKeepAliveUpdate`). It would keep the update that was for itself alone, and
    * pass that on, which other nodes refuse.
    */
-  #policy(channel: AnnouncedChannel): Omit<OwnUpdate, 'timestamp'> {
+  #policy(channel: AnnouncedChannel): Omit<EdgePolicy, 'timestamp'> {
     const { online, announced, isPublic, capacityMsat, maxHtlcValueInFlightMsat, policy } = channel;
     const {
       cltvExpiryDelta,
@@ -341,7 +336,7 @@ export class Announcer {
     );
     return {
       disabled: !online || channel.isSwitchedOff === true || upper < htlcMinimumMsat,
-      inboundFee: channel.inboundFee,
+      ...(channel.inboundFee && { inboundFee: channel.inboundFee }),
       cltvExpiryDelta,
       feeBaseMsat,
       feeProportionalMillionths,
@@ -369,7 +364,7 @@ export class Announcer {
   }
 }
 
-function isSamePolicy(a: Omit<OwnUpdate, 'timestamp'>, b: Omit<OwnUpdate, 'timestamp'>): boolean {
+function isSamePolicy(a: Omit<EdgePolicy, 'timestamp'>, b: Omit<EdgePolicy, 'timestamp'>): boolean {
   const fields = [
     'disabled',
     'cltvExpiryDelta',

@@ -108,7 +108,7 @@ describe('chosen UTXOs', () => {
 });
 
 describe('a frozen UTXO', () => {
-  it('is spent by nothing, also after a restart, until it is unfrozen', () => {
+  it('is never spent, also after a restart, until it is unfrozen', () => {
     const { wallet, open, utxos, build } = setUp([20_000n, 30_000n, 900_000n]);
     wallet.freeze([utxos[2]]);
     expect(

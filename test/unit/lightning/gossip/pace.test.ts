@@ -39,7 +39,8 @@ function setUp(rate: Rate) {
       profile: () => ({ alias, rgbColor: new Uint8Array(3), features: new Uint8Array(), addresses: [] }),
       lastPolicy() {
         const update = last(sent, 'channel_update');
-        return update && { ...update, disabled: isDisabled(update), inboundFee: decodeInboundFee(update.extension) };
+        const inboundFee = decodeInboundFee(update?.extension);
+        return update && { ...update, disabled: isDisabled(update), ...(inboundFee && { inboundFee }) };
       },
       lastNodeAnnouncement: () => lastNode,
       lastNodeTimestamp: () => last(sent, 'node_announcement')?.timestamp,

@@ -195,4 +195,24 @@ describe('an inbound discount', () => {
     for (const input of [{ inboundFeeBaseMsat: '1' }, { inboundFeeProportionalMillionths: 1 }])
       expect(z.safeDecode(contract.setpolicy.input, input).error?.message).toContain('could not pay a surcharge');
   });
+
+  it.each([
+    [-300n, 10_699n - 300n],
+    [-50_000n, 0n],
+  ])('of %s msat and 30 ppm leaves a fee of %s msat, also shortly after its end', async (baseMsat, feeMsat) => {
+    const { mesh, set, send, inbound, deafen, lastForward, restart, end } = await setUp();
+    const channel = inbound.channelId;
+    await set({ feeBaseMsat: 999n, feeProportionalMillionths: 1_000 });
+    await set({ channel, inboundFeeBaseMsat: baseMsat, inboundFeeProportionalMillionths: -30 });
+    await restart();
+    await mesh.runFor(11 * MINUTE);
+    expect(await send(10_000_000n)).toMatchObject({ status: 'succeeded', feeMsat });
+    expect(await lastForward()).toMatchObject({ status: 'settled', feeMsat });
+    deafen();
+    await set({ channel, inboundFeeBaseMsat: 0n, inboundFeeProportionalMillionths: 0 });
+    expect(await send(10_000_000n)).toMatchObject({ status: 'succeeded', feeMsat });
+    await mesh.runFor(10 * MINUTE);
+    expect(await send(10_000_000n)).not.toMatchObject({ status: 'succeeded', feeMsat });
+    await end();
+  });
 });

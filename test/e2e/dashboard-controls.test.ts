@@ -1,0 +1,64 @@
+/** The dashboard sets a channel's policy, freezes a UTXO, and opens a channel with all of another. */
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { startInProcess } from '../../src/devnet/testing/in-process/mesh.ts';
+import { topologyOf } from '../../src/devnet/topology/topology.ts';
+import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { expectSound } from '../harness/owner.ts';
+
+type Mesh = Awaited<ReturnType<typeof startInProcess>>['mesh'];
+
+describeInBrowser("an operator's controls in the dashboard", () => {
+  let browser: Browser;
+  let mesh: Mesh;
+
+  beforeAll(async () => {
+    const topology = topologyOf({ channels: [['alice', 'bob', 1_000_000n]] });
+    ({ mesh } = await startInProcess(topology, { seed: 'controls', date: 'today' }));
+    browser = await startBrowser();
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await mesh?.stop();
+  });
+
+  it('change the policy and the UTXOs', { timeout: 90_000 }, async () => {
+    const alice = mesh.node('alice');
+    const { channelId: channel, nodeId } = (await alice.channels()).channels[0]!;
+    const visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/channel/${channel}`);
+    await visitor.clicks('button', 'Forwarding …');
+    await visitor.fills('Maximum HTLC in msat', '5000000');
+    await visitor.fills('Inbound discount in ppm', '30');
+    await visitor.find('checkbox', /^Forward payments/).uncheck();
+    await expectSound(visitor);
+    await visitor.clicks('button', 'Set the policy');
+    await visitor.sees('The policy is set');
+    expect((await alice.channel({ channel })).policies.local).toMatchObject({
+      htlcMaximumMsat: 5_000_000n,
+      inboundFeeProportionalMillionths: -30,
+      forwarding: 'off',
+    });
+
+    await visitor.goTo('#/wallet');
+    await visitor.clicks('button', 'UTXOs');
+    await visitor.page.getByRole('button', { name: 'Freeze', exact: true }).first().click();
+    await visitor.find('button', 'Unfreeze').waitFor();
+    await expectSound(visitor);
+    await visitor.press('Escape');
+    await visitor.sees(/^Of which frozen/);
+    const { utxos } = await alice.utxos();
+    expect(utxos.filter(({ frozen }) => frozen)).toHaveLength(1);
+
+    const chosen = utxos.findLast(({ frozen }) => !frozen)!.outpoint;
+    await visitor.goTo('#/channels');
+    await visitor.page.getByRole('button', { name: 'Open channel', exact: true }).click();
+    await visitor.find('checkbox', 'Use all but the fee reserve').check();
+    await visitor.fills('Node', nodeId);
+    await visitor.fills('UTXOs to spend', chosen);
+    await visitor.press('Enter');
+    await visitor.clicks('button', /^Open for /);
+    await expect.poll(async () => (await alice.channels()).channels).toHaveLength(2);
+    await visitor.leave();
+    expect(visitor.offences).toEqual([]);
+  });
+});
