@@ -118,7 +118,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       replayLog: this.#replayLog,
       circuits: this.#circuits,
       invoices: this.invoices,
-      payments: this.payments,
+      parts: this.payments.parts,
       currentTurn: this.#currentTurn,
       upstream: this.#upstream,
       maskedFailures: this.#maskedFailures,
@@ -267,7 +267,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
    */
   #notice(channelIndex: number, notice: HtlcNotice): void {
     const circuits = this.#circuits;
-    const payments = this.payments;
+    const payments = this.payments.parts;
     switch (notice.type) {
       case 'htlcReceived':
         this.#receiver.receive(channelIndex, notice.htlc);

@@ -14,7 +14,7 @@ import type { ForwardRequest } from '../forwarding/live-circuit.ts';
 import { outgoingChannel } from '../forwarding/outgoing-channel.ts';
 import type { InvoiceRegistry } from '../receiving/invoice-registry.ts';
 import type { JitGate } from '../receiving/jit-gate.ts';
-import type { PaymentSender } from '../sending/payment-sender.ts';
+import type { PartSender } from '../sending/part-sender.ts';
 import type { CurrentTurn } from './current-turn.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { HtlcInterceptor } from './htlc-interceptor.ts';
@@ -30,7 +30,7 @@ export interface IncomingHtlcsOptions {
   readonly replayLog: OnionReplayLog;
   readonly circuits: Circuits;
   readonly invoices: InvoiceRegistry;
-  readonly payments: Pick<PaymentSender, 'admitsReturn'>;
+  readonly parts: Pick<PartSender, 'admitsReturn'>;
   readonly interceptor: HtlcInterceptor;
   readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
@@ -197,7 +197,7 @@ export class IncomingHtlcs {
       return unknownDetails(htlc, directory.blockHeight());
     if (
       instruction.type === 'receive' &&
-      !this.#options.payments.admitsReturn(channelIndex, htlc.paymentHash, sharedSecret)
+      !this.#options.parts.admitsReturn(channelIndex, htlc.paymentHash, sharedSecret)
     )
       return channelFailure(new Uint8Array());
     if (interceptor.wants(htlc))

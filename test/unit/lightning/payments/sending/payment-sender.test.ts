@@ -87,7 +87,7 @@ function setUp() {
   const pay = (seed: number, more = {}) => payments.pay({ ...planOf(seed), ...more });
   const sent = (seed: number, more = {}) => {
     pay(seed, more);
-    payments.offered(offers.at(-1).reference, htlc(seed));
+    payments.parts.offered(offers.at(-1).reference, htlc(seed));
     commit();
   };
   const rowOf = (seed: number) => store.get(planOf(seed).paymentHash);
@@ -98,9 +98,9 @@ describe('a payment', () => {
   it('is stored, published and reported once for each change, and then leaves memory', () => {
     const { payments, sent, commit, told, money, store, options, offers } = setUp();
     sent(1, { invoice: 'lni1' });
-    expect(payments.offered(offers[0].reference, htlc(1))).toBe(true);
+    expect(payments.parts.offered(offers[0].reference, htlc(1))).toBe(true);
     commit();
-    expect(payments.fulfilled(htlc(1), filled(1))).toBe(true);
+    expect(payments.parts.fulfilled(htlc(1), filled(1))).toBe(true);
     commit();
     expect([store.saved, told, money]).toEqual([
       ['waiting', 'succeeded'],
@@ -109,12 +109,12 @@ describe('a payment', () => {
     ]);
     expect(options.onEnded.mock.calls).toEqual([[planOf(1).paymentHash, undefined]]);
     const answers = [
-      payments.offered(offers[0].reference, htlc(1)),
-      payments.refused(offers[0].reference, '', ''),
-      payments.offered('forward/1/1', htlc(1)),
-      payments.fulfilled(htlc(1), filled(1)),
-      payments.failed(htlc(1), fake({})),
-      payments.returned(htlc(1), 'temporary_channel_failure'),
+      payments.parts.offered(offers[0].reference, htlc(1)),
+      payments.parts.refused(offers[0].reference, '', ''),
+      payments.parts.offered('forward/1/1', htlc(1)),
+      payments.parts.fulfilled(htlc(1), filled(1)),
+      payments.parts.failed(htlc(1), fake({})),
+      payments.parts.returned(htlc(1), 'temporary_channel_failure'),
     ];
     expect([answers.includes(true), payments.size, options.router.reportOutcome.mock.calls.length]).toEqual([
       false,
@@ -129,14 +129,14 @@ describe('a payment', () => {
     const { payments, sent, pay, commit, offers, store, world, options } = setUp();
     sent(1, { invoice: 'lni1' });
     expect(thrownBy(() => pay(1)).code).toBe('payment_in_flight');
-    expect(payments.returned(htlc(1), 'permanent_channel_failure')).toBe(true);
+    expect(payments.parts.returned(htlc(1), 'permanent_channel_failure')).toBe(true);
     commit();
     expect([store.delete.mock.calls.length, options.onEnded.mock.calls[0][1]]).toEqual([
       0,
       expect.stringContaining('closed on chain'),
     ]);
     sent(1);
-    payments.fulfilled(htlc(1), filled(1));
+    payments.parts.fulfilled(htlc(1), filled(1));
     commit();
     pay(1);
     expect([
@@ -152,9 +152,9 @@ describe('a payment', () => {
   it('that has failed succeeds after all by the preimage of its own HTLC', () => {
     const { payments, sent, commit, money, options } = setUp();
     sent(1);
-    payments.returned(htlc(1), 'permanent_channel_failure');
+    payments.parts.returned(htlc(1), 'permanent_channel_failure');
     commit();
-    expect([payments.fulfilled(htlc(2), filled(1)), payments.fulfilled(htlc(1), filled(1))]).toEqual([false, true]);
+    expect([payments.parts.fulfilled(htlc(2), filled(1)), payments.parts.fulfilled(htlc(1), filled(1))]).toEqual([false, true]);
     commit();
     expect([money, options.purchases.resume.mock.calls.length]).toEqual([['payment.failed', 'payment.succeeded'], 1]);
   });
@@ -163,7 +163,7 @@ describe('a payment', () => {
     const { payments, sent, world, offers, options } = setUp();
     sent(1);
     world.isPaused = true;
-    payments.returned(htlc(1), 'temporary_channel_failure');
+    payments.parts.returned(htlc(1), 'temporary_channel_failure');
     expect([offers.length, options.router.reportOutcome.mock.calls]).toEqual([2, []]);
   });
 
@@ -198,7 +198,7 @@ describe('a payment', () => {
     const { payments, pay, sent, commit, world, offers, store, options, clock, turn } = setUp();
     sent(1);
     for (const seed of [2, 3]) pay(seed);
-    payments.offered(offers[1].reference, htlc(2));
+    payments.parts.offered(offers[1].reference, htlc(2));
     world.full = [1n];
     pay(4);
     turn.discard();
@@ -215,7 +215,7 @@ describe('a payment', () => {
     expect(
       [store.charges.reset, options.purchases.reset, options.purchases.resume].map((each) => each.mock.calls.length),
     ).toEqual([1, 1, 1]);
-    expect([payments.fulfilled(htlc(2), filled(2)), payments.fulfilled(htlc(1), filled(1))]).toEqual([false, true]);
+    expect([payments.parts.fulfilled(htlc(2), filled(2)), payments.parts.fulfilled(htlc(1), filled(1))]).toEqual([false, true]);
   });
 });
 
@@ -265,7 +265,7 @@ describe('a payment that waits', () => {
     sent(1);
     rowOf(1).state = 'queued';
     payments.reset();
-    payments.fulfilled(htlc(1), filled(1));
+    payments.parts.fulfilled(htlc(1), filled(1));
     commit();
     expect([payments.continueQueued(), offers.length, options.onUnexpected.mock.calls]).toEqual([true, 1, []]);
   });
