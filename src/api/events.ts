@@ -97,6 +97,7 @@ export const eventSchemas = {
     status: paymentStatus,
     amountMsat: msat,
     feeMsat: msat,
+    transfer: z.boolean().optional(),
     ...lastAttempt,
   }),
   probe: event('probe', 'A probe made progress, arrived or failed', {
@@ -121,6 +122,7 @@ export const eventSchemas = {
     ...ampFacts,
     paidMsat: msat.optional(),
     receivedMsat: msat.optional(),
+    transferredMsat: msat.optional(),
     records,
     message: keysendMessage,
     ...requestFacts,

@@ -57,11 +57,11 @@ export function overviewOf(node: ApiNode): Overview {
     fees: { dayMsat: earned(1), weekMsat: earned(7), monthMsat: earned(30), totalMsat: earnedMsat, lostMsat },
     forwards: payments.countForwards(),
     payments: countBy(['succeeded', 'failed', 'inFlight'], (status) => {
-      const { total } = payments.listPayments({ status, limit: 0 });
+      const { total } = payments.listPayments({ status, transfers: false, limit: 0 });
       return status === 'inFlight' ? total : total + payments.archived.total(`payments ${status}`).total;
     }),
     invoices: countBy(['paid', 'open'], (status) => {
-      const { total } = payments.listInvoices({ status, limit: 0 });
+      const { total } = payments.listInvoices({ status, transfers: false, limit: 0 });
       return status === 'open' ? total : total + payments.archived.total('invoices paid').total;
     }),
     pending: { ...waiting, limboSat: sumOf(summaries.map(({ limboSat = 0n }) => limboSat)) },

@@ -20,12 +20,12 @@ const event = <const Type extends string, Data extends z.ZodType>(types: readonl
 
 export const feedEvent = z
   .discriminatedUnion('type', [
-    event(['invoice.paid', 'invoice.accepted', 'invoice.canceled'], invoice),
+    event(['invoice.paid', 'invoice.accepted', 'invoice.canceled', 'invoice.transferred'], invoice),
     event(
       ['invoice.reversed'],
       invoice.extend({ reversedMsat: msat.meta({ description: 'Amount that the payer reclaimed on chain' }) }),
     ),
-    event(['payment.succeeded', 'payment.failed'], payment),
+    event(['payment.succeeded', 'payment.failed', 'payment.transferred'], payment),
     event(
       ['onchain.received', 'onchain.sent', 'onchain.reversed'],
       transaction.omit({ confirmations: true, time: true, timeIso: true }).extend({

@@ -23,7 +23,7 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { HASH, INVOICE } from './examples.ts';
 import { label } from './labels.ts';
-import { history, pageEnd, paidWithin } from './lists.ts';
+import { history, pageEnd, paidWithin, transfers } from './lists.ts';
 import { requestFacts } from './offer-fields.ts';
 import { convertedAt, convertedPrice, priceInput } from './rates.ts';
 import { keysendMessage, records } from './records.ts';
@@ -113,6 +113,7 @@ export const invoice = z
     liquidityFeeMsat: msat
       .optional()
       .meta({ description: 'Fee that an LSP deducted from the payment for opening a channel to this node' }),
+    transferredMsat: msat.optional().meta({ description: 'Part of the amount that this node paid itself; not income' }),
     refundedMsat: msat.optional().meta({
       description: 'Total of the refunds, fees included; a refund in flight counts with its fee limit',
     }),
@@ -248,6 +249,7 @@ export const invoicesMethods = {
         .meta({ description: 'Only invoices for this offer, given by its id or its code' }),
       ...history,
       ...paidWithin,
+      transfers,
     }),
     output: z.object({ total: count, invoices: z.array(invoice), ...pageEnd }),
     cli: {

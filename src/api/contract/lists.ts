@@ -29,6 +29,11 @@ export const paidWithin = {
   paidUntil: until.optional().meta({ description: 'Only entries that were paid at this time or earlier' }),
 };
 
+export const transfers = z
+  .boolean()
+  .optional()
+  .meta({ description: 'List the transfers between our own channels, which are otherwise left out' });
+
 export const MAX_SKIPPED_ROWS = 100;
 
 /** A list or a total declares this field, and `withSkippedRows` fills it. */

@@ -20,7 +20,7 @@ import { method, methodForPrograms } from '../method.ts';
 import { ALICE, BOB, HASH, INVOICE, PREIMAGE, SCID } from './examples.ts';
 import { keyFlag, paymentKey } from './idempotency.ts';
 import { label } from './labels.ts';
-import { history, pageEnd, paidWithin } from './lists.ts';
+import { history, pageEnd, paidWithin, transfers } from './lists.ts';
 import { payerFlags, payerTerms, requestFacts } from './offer-fields.ts';
 import { purchaseTerms } from './purchase-terms.ts';
 import { recordsToSend } from './records.ts';
@@ -126,6 +126,7 @@ export const payment = z
           'Present if blinded paths hide the payee. `destination` is then the key that signed the invoice, which ' +
           'need not be a node id',
       }),
+    transfer: z.boolean().optional().meta({ description: 'True if this node pays itself, so only the fee is a cost' }),
     refundOf: paymentHash.optional().meta({ description: 'Payment hash of the invoice that this payment refunds' }),
     tokenId,
     alreadyPaid: z
@@ -360,6 +361,7 @@ export const paymentsMethods = {
       }),
       ...history,
       ...paidWithin,
+      transfers,
     }),
     output: z.object({ total: count, payments: z.array(payment), ...pageEnd }),
     cli: { args: [], example: 'runnel payments --paid-since 2026-12-01 --paid-until 2026-12-31' },

@@ -3,7 +3,7 @@ import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { successText } from '../../api/success-text.ts';
 import { ungrouped } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
-import { paidMsatOf } from '../../common/paid-amount.ts';
+import { incomeMsatOf } from '../../common/paid-amount.ts';
 import type { Client, Input, Output } from '../../sdk/client/client.ts';
 import type { CsvCell } from './csv.ts';
 
@@ -108,7 +108,7 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         rate: ({ price }) => price?.rate,
         rate_source: ({ price }) => price?.source,
         rate_time: ({ price }) => isoOfSeconds(price?.ratedAt),
-        paid_msat: paidMsatOf,
+        paid_msat: incomeMsatOf,
         liquidity_fee_msat: ({ liquidityFeeMsat }) => liquidityFeeMsat,
         message: ({ message }) => message,
       },

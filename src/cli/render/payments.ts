@@ -78,6 +78,7 @@ function invoiceFacts(invoice: Output<'settleinvoice'>): Parameters<typeof list>
     paid: invoice.liquidityFeeMsat ? msatCell(paidMsatOf(invoice)) : undefined,
     'channel price': msatCell(invoice.liquidityFeeMsat),
     received: msatCell(invoice.receivedMsat),
+    'paid by this node': msatCell(invoice.transferredMsat),
     refunded: msatCell(invoice.refundedMsat),
     held: msatCell(invoice.heldMsat),
     'canceled at': invoice.cancelHeight && `block ${invoice.cancelHeight}, unless you settle it before`,

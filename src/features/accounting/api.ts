@@ -25,8 +25,8 @@ export function readBooks(
   cutoff: Cutoff = { timeMs: node.options.clock.now() + 1, height: node.height },
   journalReceipts: JournalReceipts = new JournalReceipts(node.channelStore),
 ): Promise<Books> {
-  const { nodeId, channelStore, streamStore, wallet, options } = node;
-  const sources = { nodeId, channelStore, streamStore, wallet, journalReceipts, database: options.database };
+  const { channelStore, streamStore, wallet, options } = node;
+  const sources = { channelStore, streamStore, wallet, journalReceipts, database: options.database };
   return Books.read({ ...sources, readBlockTimes: (heights) => readBlockTimes(node, true, heights) }, cutoff);
 }
 

@@ -2,16 +2,7 @@
 import { onFirstFunding } from '../../../machines/channel/splice/funding-views.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import {
-  minOf,
-  sumOf,
-  toMsat,
-  toSatFloor,
-  type DisplayTxid,
-  type Msat,
-  type NodeId,
-  type Sat,
-} from '../../../protocols/units.ts';
+import { minOf, sumOf, toMsat, toSatFloor, type DisplayTxid, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { Database } from '../../common/storage/database.ts';
@@ -30,7 +21,6 @@ import { streamEntries } from './stream-entries.ts';
 import { readTransactions, withWalletEntries, type WalletTransactions } from './wallet-entries.ts';
 
 export interface BooksSources {
-  readonly nodeId: NodeId;
   readonly database: Database;
   readonly channelStore: ChannelStore;
   readonly streamStore: Pick<StreamStore, 'live' | 'ended'>;

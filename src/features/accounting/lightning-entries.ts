@@ -1,6 +1,6 @@
 /** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { hexOf } from '../../../protocols/hex.ts';
-import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { minOf, sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { checkColumns, isNodeId } from '../../common/storage/row-reader.ts';
@@ -66,11 +66,12 @@ interface PartRow extends Described {
   readonly outcome: string | null;
   readonly route: string | null;
   readonly is_order: number;
+  readonly is_transfer: number;
 }
 
 interface InvoiceRow extends Described {
   readonly received_msat: Msat;
-  readonly is_rebalance: number;
+  readonly transferred_msat: Msat | null;
   readonly created_ms: number;
   readonly price: string | null;
   readonly taken_parts: string | null;
@@ -85,7 +86,6 @@ interface ForwardRow extends CircuitRow {
 
 export interface LightningSources {
   readonly database: Database;
-  readonly nodeId: NodeId;
   readonly channels: ReadonlyMap<number, BookedChannel>;
   readonly journalReceipts: JournalReceipts;
 }
@@ -119,9 +119,9 @@ export class LightningEntries {
   }
 
   #payments(fromMs: number, endMs: number): BookEntry[] {
-    const { database, nodeId } = this.#sources;
+    const { database } = this.#sources;
     const parts = database.all<PartRow>(
-      `SELECT finished_ms AS time_ms, payment_hash, payee, description, ${labelOf('payment', 'payments')},
+      `SELECT finished_ms AS time_ms, payment_hash, payee, is_transfer, description, ${labelOf('payment', 'payments')},
          channel_index, outcome, IIF(${PAID_PART}, route, NULL) AS route, ${IS_ORDER}
        FROM ${PAYMENTS} LEFT JOIN payment_parts USING (created_ms, payment_hash) WHERE ${PAID}`,
       fromMs,
@@ -131,7 +131,7 @@ export class LightningEntries {
       this.#ofRow(['payments', row.payment_hash], row, () => {
         if (readOutcome(row.outcome ?? '').kind !== 'succeeded') return [];
         const { totalAmountMsat, totalFeeMsat } = readRoute(row.route ?? '', row.payee);
-        const isRebalance = row.payee === nodeId;
+        const isRebalance = row.is_transfer === 1;
         const { account, counterparty: peer } = this.#channel(row.channel_index);
         const common = { account, counterparty: isRebalance ? peer : row.payee, ...described(row) };
         const kind = row.is_order === 1 ? 'liquidityFee' : 'payment';
@@ -153,14 +153,11 @@ export class LightningEntries {
   }
 
   async #receipts(fromMs: number, endMs: number): Promise<BookEntry[]> {
-    const { database, nodeId } = this.#sources;
+    const { database } = this.#sources;
     const invoices = database.all<InvoiceRow>(
       `SELECT paid_ms AS time_ms, payment_hash, description, received_msat, ${labelOf('invoice', 'invoices')},
-         EXISTS (SELECT 1 FROM payments p WHERE p.payment_hash = invoices.payment_hash AND p.payee = ?
-           AND p.state <> 'failed') AS is_rebalance,
-         created_ms, taken_parts, price, ${DEDUCTED}, ${BUYER_OF_ORDER}
+         transferred_msat, created_ms, taken_parts, price, ${DEDUCTED}, ${BUYER_OF_ORDER}
        FROM ${INVOICES} WHERE ${RECEIVED}`,
-      nodeId,
       fromMs,
       endMs,
     );
@@ -171,12 +168,18 @@ export class LightningEntries {
       ]),
     );
     for (const { row, taken, price } of decoded) {
-      const kind = row.is_rebalance === 1 ? 'rebalance' : 'receipt';
+      let ownMsat = row.transferred_msat ?? 0n;
       for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row, taken)).entries()) {
         const common = { ...this.#channel(channelIndex), ...described(row) };
         // The payer has paid in full. What the provider kept for a just-in-time channel is a cost of this node.
         const feeMsat = part === 0 ? (row.deducted_msat ?? 0n) : 0n;
-        entries.push(asSale({ kind, amountMsat: amountMsat + feeMsat, ...common, ...priced(price, part) }, row.buyer));
+        // If others have paid some parts of a transfer's invoice, our own amount is booked on the first parts.
+        const movedMsat = minOf(ownMsat, amountMsat);
+        ownMsat -= movedMsat;
+        if (movedMsat > 0n) entries.push({ kind: 'rebalance', amountMsat: movedMsat + feeMsat, ...common });
+        const soldMsat = movedMsat > 0n ? amountMsat - movedMsat : amountMsat + feeMsat;
+        if (soldMsat > 0n)
+          entries.push(asSale({ kind: 'receipt', amountMsat: soldMsat, ...common, ...priced(price, part) }, row.buyer));
         if (feeMsat > 0n) entries.push({ kind: 'liquidityFee', amountMsat: -feeMsat, ...common });
       }
     }

@@ -101,9 +101,10 @@ export function invoicePortions(node: Node, limit: Limit): Iterable<Portion> {
     return {
       lines: [lineOf(headOf('invoice', row), invoiceWithOrder, view), ...metadata.lines],
       commit() {
-        if (stored.state === 'paid') archived.count('invoices paid');
+        if (stored.state === 'paid' && !payments.transfers.has('invoices', hash)) archived.count('invoices paid');
         // The label of a paid invoice stays taken, so that a shop cannot have one order paid twice.
-        else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
+        if (stored.state !== 'paid')
+          database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
         if (stored.state === 'paid' || stored.state === 'lost')
           archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data), {
             paidMsat: stored.state === 'lost' ? 0n : paidMsatOf(record),
@@ -146,7 +147,8 @@ export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
       lines: [lineOf(headOf('payment', row), payment, paymentView(record, node)), ...bought.lines, ...metadata.lines],
       commit() {
         if (record.status === 'succeeded') archived.addPayment(hash);
-        archived.count(record.status === 'succeeded' ? 'payments succeeded' : 'payments failed');
+        if (record.isTransfer !== true)
+          archived.count(record.status === 'succeeded' ? 'payments succeeded' : 'payments failed');
         if (record.tokenId !== undefined) archived.count('charges', record.tokenId, row.charged_msat);
         database.run("DELETE FROM labels WHERE kind = 'payment' AND payment_hash = ?", hash);
         database.run('DELETE FROM success_actions WHERE payment_hash = ?', hash);

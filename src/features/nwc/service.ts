@@ -94,10 +94,12 @@ export class NwcService {
       if (status === 'inFlight') return;
       for (const request of this.#store.requestsFor(paymentHash))
         if (request.response === null) this.#concludeSoon(request);
-      if (status === 'succeeded') this.#notify('payment_sent', { type: 'outgoing', paymentHash }, event.tokenId);
+      if (status === 'succeeded')
+        this.#notify('payment_sent', { type: 'outgoing', paymentHash }, event.tokenId, event.transfer === true);
     } else if (status === 'paid' || event.heldMsat !== undefined) {
       const type = status === 'paid' ? 'payment_received' : 'hold_invoice_accepted';
-      this.#notify(type, { type: 'incoming', paymentHash }, this.#wallet.invoice(paymentHash)?.tokenId);
+      const isTransfer = this.#node.payments.transfers.has('invoices', bytesOf(paymentHash));
+      this.#notify(type, { type: 'incoming', paymentHash }, this.#wallet.invoice(paymentHash)?.tokenId, isTransfer);
     }
   }
 
@@ -155,10 +157,12 @@ export class NwcService {
     if (served !== undefined && typeof json === 'string') this.#publish(served, served.envelope.response(head, json));
   }
 
-  #notify(type: string, key: TransactionKey, maker: number | undefined): void {
+  /** Only the app that made a transfer's invoice or payment hears of it, since that app may be waiting. */
+  #notify(type: string, key: TransactionKey, maker: number | undefined, isTransfer: boolean): void {
     const { tokens } = this.#node;
     for (const served of this.#served.values()) {
       const token = tokens.get(served.tokenId);
+      if (isTransfer && token.id !== maker) continue;
       const name = `${token.id} ${type} ${key.paymentHash}`;
       if (!sees(token, maker) || !tokens.isValid(token) || this.#handled.has(name)) continue;
       const work = (): void => {

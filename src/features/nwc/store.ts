@@ -4,6 +4,7 @@ import { tokenRows } from '../../api/tokens/token-store.ts';
 import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import { isHash, RowReader } from '../../common/storage/row-reader.ts';
+import { isNoTransfer } from '../../lightning/payments/storage/transfers.ts';
 
 export const nwcMigrations: readonly Migration[] = [
   {
@@ -153,13 +154,17 @@ export class NwcStore {
     return metadataRows.ifSound(this.#database, this.#database.get(sql, tokenId, type, bytesOf(paymentHash)));
   }
 
-  /** Lists invoices and payments together, newest first. */
+  /** Lists invoices and payments together, newest first. The list of the whole node leaves out its transfers. */
   transactions({ tokenId, fromMs, untilMs, offset, limit, ...wanted }: TransactionQuery): TransactionKey[] {
-    const side = (type: TransactionKey['type'], table: string, conditions: { paid: string; all: string }): string => {
+    const side = (
+      type: TransactionKey['type'],
+      table: 'invoices' | 'payments',
+      conditions: { paid: string; all: string },
+    ): string => {
       const which = wanted[type];
       const [source, order] =
         tokenId === undefined
-          ? [`${table} r WHERE ? IS NULL`, 'r.created_ms DESC, r.rowid']
+          ? [`${table} r WHERE ? IS NULL AND ${isNoTransfer(table)}`, 'r.created_ms DESC, r.rowid']
           : [
               `nwc_transactions t CROSS JOIN ${table} r USING (payment_hash, token_id)
                WHERE t.token_id = ? AND t.type = '${type}'`,

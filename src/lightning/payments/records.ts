@@ -45,6 +45,8 @@ export interface PaymentRecord {
   readonly isBlinded: boolean;
   /** For a refund, the payment hash of the refunded invoice. */
   readonly refundOf: Uint8Array | undefined;
+  /** True if the payment moves money between our own channels. See `Transfers`. */
+  readonly isTransfer?: boolean;
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   readonly createdAtMs: number;
@@ -153,6 +155,8 @@ export interface InvoiceRecord {
    * its fee.
    */
   readonly refundedMsat?: Msat;
+  /** The part of the amount that this node has paid itself. See `Transfers`. */
+  readonly transferredMsat?: Msat;
   /** Undefined until the invoice is paid, and for AMP, where each HTLC has its own. */
   readonly preimage: Uint8Array | undefined;
 }
@@ -246,6 +250,8 @@ export interface UnexpectedEvent {
 }
 
 export interface Page {
+  /** For payments and invoices: true selects the transfers, and false all others. By default, a list has both. */
+  readonly transfers?: boolean;
   /** The maximum number of entries to return, newest first. The default is 100. */
   readonly limit?: number;
   /** The number of entries to skip, starting from the newest. */

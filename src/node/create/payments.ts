@@ -40,6 +40,14 @@ export const booksMigrations: readonly Migration[] = [
     name: 'past HTLCs that need a checksum',
     sql: "INSERT INTO compaction SELECT 'past_htlcs', 0, IFNULL(MAX(rowid), 0) FROM past_htlcs;",
   },
+  {
+    name: 'events of earlier rebalances',
+    sql: `
+      UPDATE feed_events SET type = IIF(type = 'invoice.paid', 'invoice.transferred', 'payment.transferred')
+        WHERE type IN ('invoice.paid', 'payment.succeeded')
+          AND subject IN (SELECT payment_hash FROM payments WHERE is_transfer AND state <> 'failed');
+    `,
+  },
 ];
 
 /** Returns the currency prefix of invoices on the given chain (BOLT 11, "Human-Readable Part"). */

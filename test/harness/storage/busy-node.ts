@@ -191,6 +191,11 @@ async function trade(busy: BusyMesh, label: string): Promise<void> {
   }
   await busy.call(alice, 'keysend', { nodeId: bob.nodeId, amountMsat: 5_000n, records: ['70001=c0ffee'] });
   await busy.call(bob, 'keysend', { nodeId: alice.nodeId, amountMsat: 6_000n, amp: true });
+  await busy.pay(bob, (await busy.invoice(bob)).invoice, {
+    circular: true,
+    lastHop: carol.nodeId,
+    avoidNodes: [alice.nodeId],
+  });
   const refund = await busy.invoice(alice, { amountMsat: 100_000n });
   await busy.call(bob, 'refund', { paymentHash: sale.paymentHash, invoice: refund.invoice! });
   await busy.mesh.runFor(1_000);

@@ -24,7 +24,7 @@ import type { NodeNames } from '../reads.ts';
 import { transactionViews } from '../transactions-api.ts';
 
 type PaymentParts = NodeNames & {
-  readonly payments: Pick<PaymentService, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat'>;
+  readonly payments: Pick<PaymentService, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat' | 'transfers'>;
 };
 
 /**
@@ -35,8 +35,12 @@ export function paymentEntry(
   node: PaymentParts,
   { type, paymentHash: subject, tokenId, amountMsat }: MoneyChange,
 ): NewEntry {
-  if (type === 'invoice.paid' || type === 'payment.succeeded') return { type, subject, tokenId, amountMsat };
   const { payments } = node;
+  if (type === 'invoice.paid' || type === 'payment.succeeded') {
+    const kind = type === 'invoice.paid' ? 'invoice' : 'payment';
+    const isTransfer = payments.transfers.has(`${kind}s`, subject);
+    return { type: isTransfer ? `${kind}.transferred` : type, subject, tokenId, amountMsat };
+  }
   const view =
     type === 'payment.failed'
       ? paymentView(payments.getPayment(subject), node)
@@ -90,7 +94,7 @@ export const readSnapshot = (snapshot: string): unknown => withPaid(decodeJson(s
 
 function paymentData(node: PaymentParts, { type, subject, snapshot, amountMsat, timeMs }: FeedEntry): unknown {
   if (snapshot !== undefined) return readSnapshot(snapshot);
-  if (type === 'payment.succeeded') return paymentView(node.payments.getPayment(subject), node);
+  if (type.startsWith('payment.')) return paymentView(node.payments.getPayment(subject), node);
   // The chain may have taken the payment back since. That is an event of its own, and must not count twice.
   const view = invoiceView(node.payments.getInvoice(subject));
   const liquidityFeeMsat = node.payments.liquidityFeeMsat(subject);

@@ -44,6 +44,7 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
         status,
         amountMsat,
         feeMsat,
+        ...(notice.payment.isTransfer === true && { transfer: true }),
         ...lastAttempt(notice.payment, nameOf),
       };
     }
@@ -59,7 +60,7 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
       };
     }
     case 'invoice': {
-      const { paymentHash, label, status, receivedMsat, held, customRecords } = notice.invoice;
+      const { paymentHash, label, status, receivedMsat, transferredMsat, held, customRecords } = notice.invoice;
       return {
         type: 'invoice',
         timeMs,
@@ -68,6 +69,7 @@ export function paymentsEvent(notice: PaymentsNotice, timeMs: number, nameOf: No
         status,
         ...(receivedMsat !== undefined && { paidMsat: paidMsatOf(notice.invoice), receivedMsat }),
         ...ampView(notice.invoice),
+        ...(transferredMsat !== undefined && { transferredMsat }),
         ...recordsView(customRecords),
         ...requestFactsOf(notice.invoice.invoice),
         ...(held && { heldMsat: held.amountMsat, cancelHeight: held.cancelHeight }),

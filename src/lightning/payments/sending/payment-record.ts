@@ -19,6 +19,7 @@ export function paymentRecord(payment: Stored): PaymentRecord {
     preimage: data.paymentPreimage,
     attempts,
     ...common(payment),
+    ...(search.request.circular === true && { isTransfer: true }),
     ...(search.amp && { isAmp: true }),
     ...((search.guided || (search.amp && state === 'succeeded')) && { amountMsat: deliveredMsat(attempts) }),
   };

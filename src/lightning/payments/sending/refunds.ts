@@ -2,7 +2,7 @@ import { equals } from 'uint8arrays';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import { paidMsatOf } from '../../../common/paid-amount.ts';
+import { incomeMsatOf } from '../../../common/paid-amount.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { costOf } from '../budgets/budgets.ts';
 import { PaymentError } from '../errors.ts';
@@ -25,7 +25,7 @@ export interface RefundRequest extends PaymentLimits {
 
 export interface RefundsOptions {
   readonly payer: Payer;
-  readonly invoices: Pick<InvoiceStore, 'get' | 'archived'>;
+  readonly invoices: Pick<InvoiceStore, 'get' | 'archived' | 'transfers'>;
   readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat' | 'damagedMsat'>;
   /** Returns all payments that are in flight or that ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
@@ -70,7 +70,8 @@ export class Refunds {
     const returned = decodeInvoice(request.invoice);
     if (this.#isBegun(returned.paymentHash, paymentHash)) return undefined;
     const liquidityFeeMsat = this.#options.liquidityFeeMsat(paymentHash);
-    const paidMsat = paidMsatOf({ receivedMsat: invoice.data.receivedMsat, liquidityFeeMsat }) ?? 0n;
+    const transferredMsat = this.#options.invoices.transfers.transferredMsat(paymentHash);
+    const paidMsat = incomeMsatOf({ receivedMsat: invoice.data.receivedMsat, liquidityFeeMsat, transferredMsat }) ?? 0n;
     const leftMsat = paidMsat - this.#refundedMsat(paymentHash);
     const takenMsat = request.amountMsat ?? leftMsat;
     const neededMsat = returned.amountMsat ?? takenMsat;

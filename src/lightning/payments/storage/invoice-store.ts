@@ -16,6 +16,7 @@ import { invoiceRows, type InvoiceRow } from './invoice-rows.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { storedText } from './schema.ts';
 import { ampPartCodec, takenPartsText } from './taken-parts.ts';
+import { Transfers } from './transfers.ts';
 
 /**
  * An invoice as stored in the database: the statechart's state and data, plus secrets and strings that are kept outside
@@ -105,12 +106,14 @@ const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices W
 
 export class InvoiceStore {
   readonly archived: Archived;
+  readonly transfers: Transfers;
   readonly #database: Database;
   readonly #skipped = new SkippedRowids();
 
   constructor(database: Database) {
     this.#database = database;
     this.archived = new Archived(database);
+    this.transfers = new Transfers(database);
   }
 
   /** Throws `DamagedRowError` if the invoice's row is damaged. */
@@ -229,6 +232,7 @@ export class InvoiceStore {
         set?.invoiceHash,
       );
     } else {
+      this.transfers.invoiceChanging(stored);
       this.#database.run(
         `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?,
            taken_parts = COALESCE(?, taken_parts) WHERE payment_hash = ?`,

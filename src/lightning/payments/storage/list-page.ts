@@ -1,6 +1,7 @@
 import { reportDamage } from '../../../common/storage/damaged-rows.ts';
 import type { Database, SqlParameter } from '../../../common/storage/database.ts';
 import { DEFAULT_PAGE_LIMIT, type Page } from '../records.ts';
+import { IS_TRANSFER, isNoTransfer } from './transfers.ts';
 
 /** An SQL condition, followed by its parameters. */
 export type Condition = readonly [sql: string, ...parameters: readonly SqlParameter[]];
@@ -43,7 +44,7 @@ export function readPage<Row extends object>(
   database: Database,
   table: keyof typeof positions,
   conditions: readonly Condition[],
-  { limit = DEFAULT_PAGE_LIMIT, offset = 0, cursor, ...times }: Page,
+  { limit = DEFAULT_PAGE_LIMIT, offset = 0, cursor, transfers, ...times }: Page,
   totals?: Totals,
 ): PageOfRows<Row> {
   const [createdMs, position, knownTotal, firstMs] = cursor?.split('.').map(Number) ?? [];
@@ -54,11 +55,20 @@ export function readPage<Row extends object>(
   const isWhole = totals !== undefined && filters.length === conditions.length;
   const countAll = (): number =>
     (isWhole ? totalOf(database, totals, filters) : undefined) ?? count(database, table, filters);
-  const total = knownTotal ?? countAll();
+  const isSplit = transfers !== undefined && (table === 'payments' || table === 'invoices');
+  // Transfers have an index of their own. All other rows are counted without reading them, as the difference.
+  const ofTransfers = `${table} INDEXED BY ${table}_transfers`;
+  const countChosen = (): number => {
+    if (!isSplit) return countAll();
+    const own = count(database, ofTransfers, [[IS_TRANSFER[table]], ...filters]);
+    return transfers ? own : Math.max(countAll() - own, 0);
+  };
+  const total = knownTotal ?? countChosen();
+  if (isSplit) filters.push([transfers ? IS_TRANSFER[table] : isNoTransfer(table)]);
   if (limit === 0) return { total, rows: [], next: undefined };
   if (createdMs !== undefined) filters.push([`(created_ms, ${column}) < (?, ?)`, createdMs, position]);
   const rows = database.all<Row & Position>(
-    `SELECT *, ${column} AS position FROM ${table} WHERE ${all(filters)}
+    `SELECT *, ${column} AS position FROM ${isSplit && transfers ? ofTransfers : table} WHERE ${all(filters)}
        ORDER BY created_ms DESC, ${column} DESC LIMIT ? OFFSET ?`,
     ...parametersOf(filters),
     limit + 1,

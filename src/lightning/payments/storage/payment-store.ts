@@ -19,6 +19,7 @@ import { readPage, type Condition } from './list-page.ts';
 import { costOfPayments } from './payment-costs.ts';
 import { IS_PAYMENT, paymentRows, type PaymentRow } from './payment-rows.ts';
 import { PAYMENT_OF_HTLC, storedText } from './schema.ts';
+import { Transfers } from './transfers.ts';
 
 /** The onion secrets of a payment part. We store them until the part's HTLC is resolved. */
 export interface PartSecrets {
@@ -129,6 +130,7 @@ const PROBES_KEPT = 1_000;
 export class PaymentStore {
   readonly charges: TokenCharges;
   readonly archived: Archived;
+  readonly #transfers: Transfers;
   readonly #database: Database;
   #damaged: readonly Uint8Array[] | undefined;
 
@@ -136,6 +138,7 @@ export class PaymentStore {
     this.#database = database;
     this.charges = new TokenCharges(database);
     this.archived = new Archived(database);
+    this.#transfers = new Transfers(database);
   }
 
   /**
@@ -191,6 +194,7 @@ export class PaymentStore {
     if (before === undefined) this.#insert(payment);
     else this.#update(payment, before);
     this.#saveSearch(payment, before);
+    this.#transfers.paymentSaved(payment);
     for (const part of data.parts) {
       const saved = before?.parts[part.number];
       if (saved === undefined) this.#insertPart(payment, part);

@@ -32,6 +32,7 @@ import {
   type StoredPayment,
 } from './payment-store.ts';
 import { paymentsMigrations } from './schema.ts';
+import type { Transfers } from './transfers.ts';
 
 export interface PaymentStores {
   readonly payments: PaymentStore;
@@ -43,6 +44,7 @@ export interface PaymentStores {
 export class PaymentsReader {
   readonly successActions: SuccessActions;
   readonly archived: Archived;
+  readonly transfers: Transfers;
   protected readonly stores: PaymentStores;
   protected readonly labels: Labels;
   readonly #database: Database;
@@ -56,6 +58,7 @@ export class PaymentsReader {
       circuits: new CircuitStore(database),
     };
     this.archived = new Archived(database);
+    this.transfers = this.stores.invoices.transfers;
     this.labels = new Labels(database);
     this.successActions = new SuccessActions(database);
   }
@@ -176,9 +179,11 @@ export class PaymentsReader {
     return label === undefined ? record : { ...record, label };
   }
 
-  /** Adds the owner's label and the refunded amount. */
+  /** Adds the owner's label, and the transferred and refunded amounts. */
   protected completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
-    const labelled = this.withLabel('invoice', invoice);
+    const hasHtlcs = invoice.receivedMsat !== undefined || invoice.status === 'accepted';
+    const transferredMsat = hasHtlcs ? this.transfers.transferredMsat(invoice.paymentHash) : 0n;
+    const labelled = this.withLabel('invoice', transferredMsat === 0n ? invoice : { transferredMsat, ...invoice });
     if (invoice.receivedMsat === undefined) return labelled;
     const refundedMsat = unlessDamaged(() => this.stores.payments.refundedMsat(invoice.paymentHash, 'all')) ?? 0n;
     return refundedMsat === 0n ? labelled : { ...labelled, refundedMsat };
@@ -194,7 +199,8 @@ export class PaymentsReader {
   /** Adds the owner's label and, for a successful payment, the LNURL success action. */
   #completePayment(payment: PaymentRecord): PaymentRecord {
     const { paymentHash, status, preimage } = payment;
-    const labelled = this.withLabel('payment', payment);
+    const isKept = payment.isTransfer === true && !this.transfers.has('payments', paymentHash);
+    const labelled = this.withLabel('payment', isKept ? { ...payment, isTransfer: false } : payment);
     const successAction = status === 'succeeded' && preimage && this.successActions.get(paymentHash, preimage);
     return successAction ? { successAction, ...labelled } : labelled;
   }

@@ -1,6 +1,7 @@
 import type { Migration } from '../../../common/storage/database.ts';
 import { archivedMigration, archivedSalesMigration } from './archived.ts';
 import { totalsMigration } from './totals-schema.ts';
+import { transfersMigration } from './transfers.ts';
 
 /** Replaces NUL characters in an untrusted invoice description. SQLite would truncate the text at the first NUL. */
 export const storedText = (text: string | undefined): string | undefined => text?.replaceAll('\0', '\ufffd');
@@ -325,4 +326,5 @@ export const paymentsMigrations: readonly Migration[] = [
       ALTER TABLE invoice_parts ADD COLUMN amp BLOB;
     `,
   },
+  transfersMigration,
 ];

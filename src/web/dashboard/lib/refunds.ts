@@ -2,9 +2,13 @@ import type { Msat } from '../../../../protocols/units.ts';
 import { msatOf } from '../../../common/short-amounts.ts';
 import type { Output } from '../api/types.ts';
 
-type Sale = Pick<Output<'invoices'>['invoices'][number], 'paidMsat' | 'refundedMsat' | 'liquidityFeeMsat'>;
+type Sale = Pick<
+  Output<'invoices'>['invoices'][number],
+  'paidMsat' | 'refundedMsat' | 'liquidityFeeMsat' | 'transferredMsat'
+>;
 
-export const refundableMsat = ({ paidMsat, refundedMsat }: Sale): Msat => msatOf(paidMsat) - msatOf(refundedMsat);
+export const refundableMsat = ({ paidMsat, transferredMsat, refundedMsat }: Sale): Msat =>
+  msatOf(paidMsat) - msatOf(transferredMsat) - msatOf(refundedMsat);
 
 /**
  * A full refund reserves up to 1 % for a more expensive route, so a remainder of that size counts as refunded. The

@@ -13,13 +13,12 @@ import { Remote } from '../../../harness/node/remote.ts';
 import { foreignTransaction } from '../../../harness/wallet/fixtures.ts';
 
 /** Returns the type, the sum of the entries and the closing balance of each account. */
-async function accountsOf({ nodeId, database, store, wallet, clock, blockHeight }: Bench) {
+async function accountsOf({ database, store, wallet, clock, blockHeight }: Bench) {
   database.migrate('accounting', accountingMigrations);
   database.migrate('buying', buyingMigrations);
   database.migrate('liquidity sales', saleMigrations);
   const books = await Books.read(
     {
-      nodeId,
       database,
       wallet,
       channelStore: store,

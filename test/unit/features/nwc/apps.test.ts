@@ -48,6 +48,25 @@ describe("Alby's client", () => {
     unsubscribe();
   });
 
+  it('hears of a transfer between own channels only if it made the invoice, and does not list it', async () => {
+    const { mesh, alice, bob, uri } = await connected({ can: ['read', 'invoice'] });
+    await bob.open({ nodeId: alice.nodeId, amountSat: 500_000n });
+    await mesh.mine(6);
+    const app = albyApp(uri);
+    await app.getInfo();
+    const heard: Nip47Notification[] = [];
+    const unsubscribe = await app.subscribeNotifications((notification) => heard.push(notification));
+    const pay = (invoice: string) => alice.pay({ invoice, circular: true });
+    expect((await pay((await alice.invoice({ amountMsat: 1_000n })).invoice)).status).toBe('succeeded');
+    const { invoice } = await app.makeInvoice({ amount: 2_000 });
+    await pay(invoice);
+    await expect
+      .poll(() => heard)
+      .toMatchObject([{ notification_type: 'payment_received', notification: { invoice } }]);
+    expect((await app.listTransactions({})).transactions).toEqual([]);
+    unsubscribe();
+  });
+
   it('sends a keysend with records and its own preimage, which pays once', async () => {
     const { alice, carol, uri } = await connected();
     const app = albyApp(uri);

@@ -167,6 +167,7 @@ describe('a refund', () => {
               ? { state: 'paid', tokenId: 3, data: { receivedMsat: 100_000n }, ...invoice }
               : undefined,
           archived: { errorFor: () => undefined },
+          transfers: { transferredMsat: () => 0n },
         },
         payments: { get: () => stored, refundedMsat: () => refundedMsat, damagedMsat: () => 0n },
         live: () => live,

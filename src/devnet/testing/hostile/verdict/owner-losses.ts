@@ -185,9 +185,10 @@ export class OwnerLosses {
   }
 
   #dueMsat(event: FeedEvent): Msat {
-    if (event.type === 'invoice.paid')
+    if (event.type === 'invoice.paid' || event.type === 'invoice.transferred')
       return this.#seenWhole.has(event.data.paymentHash) ? 0n : (event.data.receivedMsat ?? 0n);
-    if (event.type !== 'payment.succeeded' || this.#seenWhole.has(event.data.paymentHash)) return 0n;
+    if (event.type !== 'payment.succeeded' && event.type !== 'payment.transferred') return 0n;
+    if (this.#seenWhole.has(event.data.paymentHash)) return 0n;
     return -event.data.amountMsat - event.data.feeMsat;
   }
 }

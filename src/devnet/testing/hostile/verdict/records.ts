@@ -65,7 +65,11 @@ export function recordFaults(evidence: Evidence): string[] {
       ),
     ],
   ];
-  const paid = new Set(events.flatMap((event) => (event.type === 'invoice.paid' ? event.data.paymentHash : [])));
+  const paid = new Set(
+    events.flatMap((event) =>
+      event.type === 'invoice.paid' || event.type === 'invoice.transferred' ? event.data.paymentHash : [],
+    ),
+  );
   const told = new Set(events.flatMap(({ data }) => ('paymentHash' in data ? data.paymentHash : [])));
   const untold = [
     ...lightning.flatMap(({ kind, reference }) =>

@@ -80,7 +80,9 @@ export function judge(evidence: Evidence): Verdict {
     ...(owner.node.channels.hasFrozen ? [`a channel of ${name} is frozen`] : []),
   ];
   const outcome = lostSat === 0n ? 'nothing but fees is lost' : `${lostSat} sat are lost within the documented bounds`;
-  const paidHashes = statement.events.flatMap((event) => (event.type === 'invoice.paid' ? event.data.paymentHash : []));
+  const paidHashes = statement.events.flatMap((event) =>
+    event.type === 'invoice.paid' || event.type === 'invoice.transferred' ? event.data.paymentHash : [],
+  );
   return {
     faults,
     losses,

@@ -46,7 +46,7 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
     const payee = isPayeeHidden(payment) ? 'a hidden payee' : nameOr(alias, '') || 'an unnamed node';
     const paidFeeMsat = status === 'succeeded' ? msatOf(feeMsat) : 0n;
     const fee = paidFeeMsat > 0n && `including a fee of ${formatMsat(paidFeeMsat)}`;
-    return {
+    const row: Activity = {
       key: `sent ${paymentHash}`,
       kind: 'sent',
       paymentHash,
@@ -56,6 +56,9 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
       amountMsat: msatOf(payment.amountMsat) + paidFeeMsat,
       status: status === 'succeeded' ? undefined : status,
     };
+    if (payment.transfer !== true) return row;
+    const note = `moved ${formatMsat(msatOf(payment.amountMsat))} between your channels`;
+    return { ...row, title: 'Fee of a transfer', note, amountMsat: paidFeeMsat };
   });
   const received = [...new Map(recent.invoices.map((invoice) => [invoice.paymentHash, invoice])).values()]
     .filter(({ status }) => status === 'paid' || status === 'accepted')
@@ -93,7 +96,7 @@ function rowsOfInvoice(invoice: Recent['invoices'][number]): Activity[] {
     title: status === 'paid' ? 'Received' : 'Incoming',
     // A payer's message must not pass for the description of an order.
     note: noteOf(refundStatusOf(invoice), description || (message && `the payer writes: ${message}`) || label),
-    amountMsat: msatOf(invoice.paidMsat ?? invoice.amountMsat),
+    amountMsat: msatOf(invoice.paidMsat ?? invoice.amountMsat) - msatOf(invoice.transferredMsat),
     invoice,
     ...shared,
   };

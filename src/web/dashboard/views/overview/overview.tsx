@@ -59,15 +59,19 @@ function NodeOverview() {
     'overview',
     async (abort) => {
       const limit = { limit: MOST_RECENT };
-      const [overview, { payments }, latest, paid, { forwards }, watching] = await Promise.all([
+      const [overview, sent, moved, latest, paid, { forwards }, watching] = await Promise.all([
         client.call('overview', {}, abort),
         client.call('payments', limit, abort),
+        isOfRunnel
+          ? client.call('payments', { transfers: true, status: 'succeeded', ...limit }, abort)
+          : { payments: [] },
         client.call('invoices', limit, abort),
         // A shop's unpaid invoices must not push its receipts off the list.
         isOfRunnel ? client.call('invoices', { status: 'paid', ...limit }, abort) : { invoices: [] },
         isOfRunnel ? client.call('forwards', limit, abort) : { forwards: [] },
         isOfRunnel ? loadTowers(abort) : { towers: [], ownTower: undefined },
       ]);
+      const payments = [...sent.payments, ...moved.payments];
       return { overview, payments, invoices: [...latest.invoices, ...paid.invoices], forwards, ...watching };
     },
     (_, node) => isViewed(node),

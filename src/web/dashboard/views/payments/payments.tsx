@@ -1,9 +1,10 @@
+import { useSignal } from '@preact/signals';
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { successText } from '../../../../api/success-text.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { Send } from '../../actions/payment-actions.tsx';
 import { hrefOf } from '../../api/location.ts';
-import { currentClient, nameOfNode } from '../../api/server.ts';
+import { currentClient, implementationOf, nameOfNode } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { shortId } from '../../lib/text.ts';
 import { Sat } from '../../ui/amount.tsx';
@@ -14,11 +15,23 @@ import { WhatFor } from './what-for.tsx';
 
 export function Payments() {
   const client = currentClient();
+  const showsTransfers = useSignal(false);
+  const transfers = showsTransfers.value;
   return (
     <Listing
-      title="Payments"
+      key={transfers}
+      title={transfers ? 'Transfers' : 'Payments'}
       type="payment"
-      action={<Send client={client} />}
+      action={
+        <>
+          {implementationOf(client.name) === undefined && (
+            <button type="button" onClick={() => (showsTransfers.value = !transfers)}>
+              {transfers ? 'Show payments' : 'Show transfers'}
+            </button>
+          )}
+          <Send client={client} />
+        </>
+      }
       head={[
         'When',
         'Payment',
@@ -30,7 +43,7 @@ export function Payments() {
         'Status',
       ]}
       load={async (page, abort) => {
-        const { total, payments } = await client.call('payments', page, abort);
+        const { total, payments } = await client.call('payments', { ...page, ...(transfers && { transfers }) }, abort);
         return { total, items: payments };
       }}
       row={(payment) => <Row key={payment.paymentHash} of={payment} />}
