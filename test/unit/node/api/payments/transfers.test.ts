@@ -141,7 +141,7 @@ describe('a transfer between own channels', () => {
     const paymentHash = hexOf(sha256(bytesOf(preimage)));
     const { invoice } = await alice.holdinvoice({ amountMsat, paymentHash });
     await carol.pay({ invoice, timeoutSeconds: 1 });
-    await alice.keysend({ nodeId: 'bob', amountMsat, preimage });
+    await alice.pay({ invoice: (await mesh.node('bob').invoice({ amountMsat, preimage })).invoice });
     await alice.settleinvoice({ paymentHash, preimage });
     await mesh.wait(1_000);
     expect(await tradeOf(alice)).toMatchObject({
