@@ -2,6 +2,7 @@
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
+import { ampReceiptHash } from '../../../../lightning/payments/receiving/amp-ids.ts';
 import type { PaymentRecord } from '../../../../lightning/payments/records.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
@@ -23,6 +24,9 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
   const invoices = mesh.nodes.flatMap((payee) =>
     payee.node.payments.listInvoices(ALL).invoices.map((invoice) => ({ payee, ...invoice })),
   );
+  const payments = paymentsOf(mesh);
+  const idOf = paymentIds(payments);
+  const byHash = <Item extends Hashed>(items: readonly Item[]): Map<string, Item[]> => grouped(items, idOf);
   const invoicesByHash = byHash(invoices);
   const forwardsByHash = byHash(
     mesh.nodes.flatMap(({ node }) => node.payments.listForwards({ ...ALL, status: 'settled' }).forwards),
@@ -32,7 +36,6 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
   const isWhole = channels.orphans.length === 0;
   const faults: string[] = [];
   const paid = new Map<string, string>();
-  const payments = paymentsOf(mesh);
   // Several nodes may try one invoice. Those that come too late fail, though it is paid.
   const succeeded = byHash(payments.map(({ payment }) => payment).filter(({ status }) => status === 'succeeded'));
   for (const { payer, payment } of payments) {
@@ -47,7 +50,7 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
     if (payment.status !== 'succeeded') continue;
     if (paid.has(hash)) faults.push(`${name} was paid by ${paid.get(hash)} too`);
     paid.set(hash, payer.name);
-    if (payment.preimage === undefined || hexOf(sha256(payment.preimage)) !== hash)
+    if (payment.preimage === undefined || idOf(hexOf(sha256(payment.preimage))) !== hash)
       faults.push(`${name} has a wrong preimage`);
     if (!canCompare) continue;
     const surplusMsat = (invoice?.receivedMsat ?? 0n) - payment.amountMsat;
@@ -57,7 +60,7 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
     const feesMsat = (forwardsByHash.get(hash) ?? []).map(({ feeMsat }) => feeMsat);
     if (isWhole) faults.push(...routeFaults(name, payment, feesMsat, surplusMsat));
   }
-  const isExplained = (hash: string): boolean => paid.has(hash) || trimmed.has(hash) || !isWhole;
+  const isExplained = (hash: string): boolean => paid.has(idOf(hash)) || trimmed.has(idOf(hash)) || !isWhole;
   return [...faults, ...mesh.nodes.flatMap((node) => leftoverFaults(node, isExplained))];
 }
 
@@ -96,10 +99,25 @@ function leftoverFaults({ name, node }: MeshNode, isExplained: (hash: string) =>
   return faults;
 }
 
-function byHash<Item extends { readonly paymentHash: Uint8Array }>(items: readonly Item[]): Map<string, Item[]> {
+/** Returns the function that finds the payer's name for a hash. In AMP, each HTLC and the receipt have their own hashes. */
+function paymentIds(payments: readonly MeshPayment[]): (hash: string) => string {
+  const ids = new Map<string, string>();
+  for (const { isAmp, paymentHash: setId, attempts } of payments.map(({ payment }) => payment)) {
+    if (isAmp !== true) continue;
+    for (const hash of [ampReceiptHash(setId), ...attempts.flatMap(({ paymentHash }) => paymentHash ?? [])])
+      ids.set(hexOf(hash), hexOf(setId));
+  }
+  return (hash) => ids.get(hash) ?? hash;
+}
+
+interface Hashed {
+  readonly paymentHash: Uint8Array;
+}
+
+function grouped<Item extends Hashed>(items: readonly Item[], idOf: (hash: string) => string): Map<string, Item[]> {
   const groups = new Map<string, Item[]>();
   for (const item of items) {
-    const hash = hexOf(item.paymentHash);
+    const hash = idOf(hexOf(item.paymentHash));
     groups.set(hash, [...(groups.get(hash) ?? []), item]);
   }
   return groups;
