@@ -25,5 +25,5 @@ export function refundAmountsOf(invoice: ReceivedAmounts & { readonly refundedMs
   readonly leftMsat: Msat;
 } {
   const { refundedMsat = 0n } = invoice;
-  return { refundedMsat, leftMsat: (incomeMsatOf(invoice) ?? 0n) - refundedMsat };
+  return { refundedMsat, leftMsat: maxOf((incomeMsatOf(invoice) ?? 0n) - refundedMsat, 0n) };
 }

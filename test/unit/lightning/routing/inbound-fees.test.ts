@@ -110,6 +110,15 @@ describe('a route under inbound fees', () => {
     expect(parts({ payee: nodeNamed('alice'), circular: true })).toEqual(['1:107 2:0']);
   });
 
+  it('finds the cheapest path although a loop through its first node would be cheaper', () => {
+    const { graph, parts } = world();
+    connect(graph, 2n, 'bob', 'dave', outbound(1_000));
+    connect(graph, 3n, 'bob', 'carol', inbound(-1_000), outbound(0));
+    connect(graph, 4n, 'carol', 'erin', outbound(0), inbound(-1_900));
+    connect(graph, 5n, 'erin', 'dave', outbound(2_000));
+    expect(parts()).toEqual(['1:0 3:0 4:100 5:0']);
+  });
+
   it('splits a payment over the channels with discounts, and not over a loop that promises one', () => {
     const small = (id: bigint, peer: string, baseMsat: number) =>
       localChannel(id, peer, { spendableMsat: 55_000n, inboundFee: fee(baseMsat) });
