@@ -37,4 +37,4 @@ export const finalCltvDelta = (byDefault: number) =>
   integer(1, 2_016)
     .optional()
     .meta({ description: `The payee's min_final_cltv_expiry_delta, in blocks (default: ${byDefault})` });
-export const finalCltvFlag = { finalCltvDelta: '--final-cltv <blocks>' };
+export const finalCltvFlag = { finalCltvDelta: '--final-cltv-delta <blocks>' };

@@ -16,7 +16,7 @@ it('steers payments by the flags that the docs show', async () => {
     `pay ${await invoiceOf()} --first-channel ${toCarol} --last-hop carol`,
     `pay ${await invoiceOf()} --avoid-node bob --avoid-channel ${toBob},${bobToDave} --avoid-channel 1x2x3`,
     `sendroute ${await invoiceOf()} --via carol`,
-    `payhash ${dave.nodeId} 1000 ${hashed.paymentHash} --secret ${hashed.paymentSecret} --final-cltv 40 --last-hop carol`,
+    `payhash ${dave.nodeId} 1000 ${hashed.paymentHash} --secret ${hashed.paymentSecret} --final-cltv-delta 40 --last-hop carol`,
     `pay ${await invoiceOf(alice)} --circular --last-hop bob --max-fee 20`,
   ])
     expect(await runnel(line), line).toMatchObject({

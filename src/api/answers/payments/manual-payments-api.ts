@@ -58,7 +58,9 @@ function readPart(node: ApiNode, input: Input<'sendroute'>): Pick<GivenRouteCall
   const paymentHash = pastedId(target);
   if (!/^[0-9a-f]*$/.test(paymentHash)) {
     if ((input.paymentSecret ?? input.finalCltvDelta ?? input.records) !== undefined)
-      throw routeInvalid('--secret, --final-cltv and --data apply only to a payment hash, and this is an invoice');
+      throw routeInvalid(
+        '--secret, --final-cltv-delta and --data apply only to a payment hash, and this is an invoice',
+      );
     const { payeeNodeId, amountMsat: askedMsat } = decodeInvoice(target);
     const steering = via && steeringVia(node, via, hexOf(payeeNodeId));
     const total = defined({ amountMsat: input.totalMsat ?? askedMsat ?? partMsatOf(input) });

@@ -116,6 +116,8 @@ export class Mover {
         return payments.junk(peer, toMsat(BigInt(move.sat)), move.count);
       case 'send':
         return payments.send(peer, toMsat(BigInt(move.sat)), move);
+      case 'sendBy':
+        return payments.sendBy(peer, toMsat(BigInt(move.sat)), move);
       case 'offline':
         return peer.goOffline();
       case 'comeBack':

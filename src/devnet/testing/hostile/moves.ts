@@ -142,6 +142,8 @@ export const MOVES = [
   move('rollback', { states: mostly(whole(1, 12), 1, 1, 2, 3), offline: maybe(peer, 60) }, 14, 'old database'),
   // The victim's owner.
   move('send', { to: peer, sat, ...answer }, 4),
+  // The owner's script repeats the call, which must pay only once.
+  move('sendBy', { to: peer, sat, by: oneOf('hash', 'route', 'amp'), calls: whole(1, 3), ...answer }, 3),
   move('forceClose', { peer }, 3),
   move('withdraw', { percent: oneOf(10, 50, 90, 100), owner: maybe(owner, 30) }, 2),
   // Splices with neighbours. A `decoy` is an output that looks like the victim's anchor.
@@ -208,7 +210,7 @@ export const MOVES = [
 
 /** These moves put money at stake. */
 export const isStaking = ({ kind }: { readonly kind: Kind }): boolean =>
-  /^(receive|amp|forward|send|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
+  /^(receive|amp|forward|send.*|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
     kind,
   );
 

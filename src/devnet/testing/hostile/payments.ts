@@ -9,10 +9,17 @@ import { randomSecretKey } from '../../../../protocols/crypto/secret-key.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import type { Invoice, RouteHint } from '../../../../protocols/invoice/invoice.ts';
-import { decodeFinalPayload, encodePayload, type HopPayload } from '../../../../protocols/onion/payload.ts';
+import { deriveChild } from '../../../../protocols/onion/amp.ts';
+import {
+  decodeFinalPayload,
+  encodePayload,
+  type FinalPayload,
+  type HopPayload,
+} from '../../../../protocols/onion/payload.ts';
 import { createOnion, peelOnion } from '../../../../protocols/onion/sphinx.ts';
 import { minOf, type Msat } from '../../../../protocols/units.ts';
 import { ampReceiptHash } from '../../../lightning/payments/receiving/amp-ids.ts';
+import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
@@ -38,7 +45,7 @@ export interface Payment {
   readonly answer: Answer | undefined;
   /** The payee's preimage, unless the victim is the payee. */
   preimage?: Uint8Array | undefined;
-  /** An HTLC of an AMP set has the hash of the set's receipt here. */
+  /** An HTLC of an AMP set has the hash of the set's record here: the receipt, or the victim's own payment. */
   amp?: { readonly receiptHash: Uint8Array; readonly isUnpayable: boolean };
   incoming?: Leg;
   outgoing?: Leg;
@@ -67,6 +74,8 @@ export class Payments {
   readonly #random: Seeded;
   readonly #noteEffect: Note;
   #htlcsLeft = HTLCS_PER_RUN;
+  /** The answers to the victim's AMP payments, by their set ids. */
+  readonly #ampSends = new Map<string, Answer>();
   #lastSetId: Uint8Array | undefined;
   /** All neighbours pay the same AMP invoice. */
   #ampInvoice: string | undefined;
@@ -230,6 +239,28 @@ export class Payments {
     if (paymentHash !== undefined) this.#note('send', paymentHash, answerOf(to, answer));
   }
 
+  /** Lets the victim pay a hash, over a route of its own choice, or by AMP. */
+  async sendBy(to: Neighbour, wantedMsat: Msat, move: Action<'sendBy'>): Promise<void> {
+    const amountMsat = minOf(wantedMsat, this.#sendableMsat(to) / 4n);
+    if (amountMsat <= 0n) return;
+    const { payments } = this.#victim.node;
+    const preimage = this.#random.bytes(32);
+    const terms = { nodeId: to.nodeId, amountMsat, paymentHash: sha256(preimage), finalCltvDelta: 42, maxAttempts: 1 };
+    const key = { key: hexOf(preimage), tokenId: undefined, terms: preimage };
+    const call = async (): Promise<PaymentRecord> => {
+      if (move.by === 'hash') return payments.payHash(terms);
+      if (move.by === 'amp') return payments.keysend({ amp: true, key, maxParts: 1, ...terms });
+      const steering = { via: [{ nodeId: to.nodeId }] };
+      return (await payments.sendRoute({ payment: { steering, ...terms }, part: undefined }))[0];
+    };
+    const calls = await this.#whileUp(Promise.allSettled(Array.from({ length: move.calls }, call)));
+    const begun = calls?.find((each) => each.status === 'fulfilled')?.value;
+    if (begun === undefined) return;
+    this.#noteEffect('sendBy');
+    if (move.by === 'amp') this.#ampSends.set(hexOf(begun.paymentHash), answerOf(to, move));
+    else this.#note('send', begun.paymentHash, answerOf(to, move)).preimage = preimage;
+  }
+
   #allowed(count: number): number {
     const allowed = Math.min(count, Math.max(this.#htlcsLeft, 1));
     this.#htlcsLeft -= allowed;
@@ -271,11 +302,23 @@ export class Payments {
   }
 
   #read(peer: Neighbour, htlc: HtlcDetails): Payment | undefined {
+    const onion = (): FinalPayload =>
+      decodeFinalPayload(
+        peelOnion(htlc.onionRoutingPacket, htlc.paymentHash, (key) => peer.signer.node.ecdh(key)).payload,
+      );
+    if (this.#ampSends.size > 0 && this.of(htlc) === undefined) this.#noteAmpPart(htlc, onion().amp);
     const payment = this.outgoing(peer, htlc);
-    if (payment === undefined || payment.preimage !== undefined) return payment;
-    const { payload } = peelOnion(htlc.onionRoutingPacket, htlc.paymentHash, (key) => peer.signer.node.ecdh(key));
-    payment.preimage = decodeFinalPayload(payload).keysendPreimage;
+    if (payment !== undefined) payment.preimage ??= onion().keysendPreimage;
     return payment;
+  }
+
+  /** The only part of an AMP payment has the whole root as its share. */
+  #noteAmpPart({ paymentHash }: HtlcDetails, amp: FinalPayload['amp']): void {
+    const answer = amp && this.#ampSends.get(hexOf(amp.setId));
+    if (amp === undefined || answer === undefined) return;
+    const payment = this.#note('send', paymentHash, answer);
+    payment.preimage = deriveChild(amp.rootShare, amp).preimage;
+    payment.amp = { receiptHash: amp.setId, isUnpayable: false };
   }
 
   #answerTo(peer: Neighbour, htlc: HtlcDetails): ExternalChannelEvent[] {

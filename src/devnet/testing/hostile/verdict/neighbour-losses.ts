@@ -65,7 +65,7 @@ export class NeighbourLosses {
     const isSent =
       kind === 'send' &&
       outgoing !== undefined &&
-      this.#evidence.owner.node.payments.getPayment(hash).status === 'succeeded';
+      this.#evidence.owner.node.payments.getPayment(payment.amp?.receiptHash ?? hash).status === 'succeeded';
     return isSent ? -toSatFloor(outgoing?.amountMsat ?? 0n) : 0n;
   }
 
