@@ -217,6 +217,22 @@ describe('the stored payments', () => {
   );
 
   it(
+    'are found by the hash of an AMP part, and keep no share once they have ended',
+    undone(() => {
+      const amp = { root: filled(7), children: { 0: { rootShare: filled(8), paymentHash: hashOf(9) } } };
+      payments.save(
+        paymentOf(1, { ...ended, search: { amp, ...search } }, { parts: [{ number: 0, route }] }),
+        undefined,
+      );
+      const found = payments.getIfReadable(hashOf(9));
+      expect(found?.data.paymentHash).toEqual(hashOf(1));
+      expect(found?.search.amp?.children).toEqual({ 0: { rootShare: filled(0), paymentHash: hashOf(9) } });
+      payments.delete(hashOf(1));
+      expect(count('payment_part_hashes')).toBe(0);
+    }),
+  );
+
+  it(
     'never pass for unknown when they are damaged',
     undone(() => {
       for (const number of [1, 2]) payments.save(paymentOf(number), undefined);
