@@ -50,7 +50,7 @@ function setUp(rate: Rate) {
         sent.push(message);
         if (limiter.take(message.type)) taken.push(message);
       },
-      sendToPeer() {},
+      sendToPeer: (_, bytes) => void sent.push(decodeMessage(bytes)),
     });
   return { clock, start, sent, taken, last };
 }
@@ -87,6 +87,20 @@ describe('our updates of a channel', () => {
       expect(isDisabled(update)).toBe(!channel.online || channel.isSwitchedOff === true);
     });
     fc.assert(property, { seed: 1, numRuns: 200 });
+  });
+
+  it('are paced for the peer of a private channel too, whose reconnections cost nothing', () => {
+    const { clock, start, sent, last } = setUp(LND);
+    const announcer = start();
+    const channel = { ...CHANNEL, announced: false, isPublic: false };
+    for (let round = 0; round < 20; round++)
+      for (const online of [false, true]) announcer.setChannel({ ...channel, online });
+    expect(sent.splice(0)).toHaveLength(20);
+    for (let fee = 1; fee <= 25; fee++)
+      announcer.setChannel({ ...channel, policy: { ...channel.policy, feeBaseMsat: fee } });
+    expect(sent).toHaveLength(5);
+    clock.advance(60_000);
+    expect([sent.length, last(sent, 'channel_update')?.feeBaseMsat]).toEqual([6, 25]);
   });
 
   it('enable the channel at once, even if the burst is used up', () => {
