@@ -48,6 +48,7 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
       rebalance: 30,
       sendRoutes: 10,
       sendAmp: 10,
+      payTerms: 10,
       pay: { weight: 15, amountMsat: ['1000 sat', '400000 sat'] },
       setPolicy: 6,
       splice: 3,

@@ -1,5 +1,8 @@
 /** These steps are the payments that the operator of a routing node steers. */
+import { fromString } from 'uint8arrays';
 import { z } from 'zod';
+import { sha256 } from '../../../../../protocols/crypto/hash.ts';
+import { hexOf } from '../../../../../protocols/hex.ts';
 import { integer } from '../../../../api/fields.ts';
 import { amount, fields, nodeName } from '../../../topology/fields.ts';
 import { labelOfRebalance } from '../../simulated/invariants/circles.ts';
@@ -86,5 +89,24 @@ export const steeredSteps = {
     isUnattended: true,
     run: (stage, { from, to, ...step }) =>
       stage.api(from).keysend({ nodeId: stage.mesh.node(to).nodeId, amp: true, ...step }),
+  }),
+  payTerms: stepKind({
+    schema: fields("a payment of an invoice with the caller's terms", {
+      from: nodeName,
+      to: nodeName,
+      amountMsat,
+      position,
+      amp: z.boolean(),
+    }),
+    draw: (dice) => ({ ...anyTwo(dice), ...drawn(dice), amp: dice.random.chance(50) }),
+    isUnattended: true,
+    async run(stage, { from, to, amp, ...step }) {
+      const routeHints = (await channelsFrom(stage, to, step.position)).slice(0, 1);
+      const preimage = hexOf(sha256(fromString(`${from} ${to} ${step.amountMsat}`)));
+      const terms = { amountMsat: step.amountMsat, routeHints, finalCltvDelta: 40 + step.position };
+      const { invoice } = await stage.api(to).invoice({ ...terms, ...(amp ? { amp } : { preimage }) });
+      const payment = { invoice, maxFeeMsat: MAX_FEE_MSAT, ...(amp && { amp, again: true }) };
+      await Promise.all((amp ? [payment, payment] : [payment]).map((each) => stage.api(from).pay(each)));
+    },
   }),
 };
