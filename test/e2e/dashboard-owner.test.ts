@@ -120,6 +120,28 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.sees('20 000 sat have arrived on chain');
   });
 
+  it('makes an AMP invoice, counts its payments, and shows their HTLCs', SLOW, async () => {
+    await open(mesh.alice, 'invoices');
+    await visitor.clicks('button', 'Receive');
+    await visitor.fills('Amount', '300');
+    await visitor.page.getByText('Advanced').click();
+    await visitor.clicks('checkbox', /AMP/);
+    await visitor.fills('Route hints', 'bob');
+    await visitor.fills('Final CLTV delta', '60');
+    await expectSound(visitor);
+    await visitor.clicks('button', 'Create invoice');
+    const invoice = await scans(visitor);
+    await mesh.carol.pay({ invoice, amp: true });
+    await visitor.sees('Payments so far: 1');
+    await visitor.clicks('button', 'Done');
+    await visitor
+      .find('row', /AMP payment/)
+      .getByRole('button', { name: 'HTLCs' })
+      .click();
+    await visitor.find('row', /^\d+x\d+x\d+ \d+ 300 sat \d+ settled$/).waitFor();
+    await expectSound(visitor);
+  });
+
   it('makes an offer, sees it paid, and disables it', SLOW, async () => {
     await open(mesh.alice, 'offers');
     await submits(visitor, 'New offer', { Amount: '700', Description: 'Tips' });

@@ -93,7 +93,7 @@ function Ways() {
         </Check>
       )}
       {!isOnchain.value && (
-        <details>
+        <details class="more-fields">
           <summary>Advanced</summary>
           <Check name="amp">Accept any number of AMP payments</Check>
           <Field
