@@ -1,9 +1,10 @@
-/** The dashboard sets a channel's policy, freezes a UTXO, and opens a channel with all of another. */
+/** The dashboard sets a channel's policy, chooses and freezes UTXOs, and steers payments. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startInProcess } from '../../src/devnet/testing/in-process/mesh.ts';
 import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { channelWith, diamond } from '../harness/mesh/diamond.ts';
 import { expectSound } from '../harness/owner.ts';
 
 type Mesh = Awaited<ReturnType<typeof startInProcess>>['mesh'];
@@ -60,5 +61,34 @@ describeInBrowser("an operator's controls in the dashboard", () => {
     await expect.poll(async () => (await alice.channels()).channels).toHaveLength(2);
     await visitor.leave();
     expect(visitor.offences).toEqual([]);
+  });
+
+  it('rebalance a channel, and pay over a chosen one', { timeout: 90_000 }, async () => {
+    const { alice, carol, dave, routesOf } = await diamond();
+    const { channelId, localMsat } = await channelWith(alice, carol);
+    const visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/channel/${channelId}`);
+    await visitor.clicks('button', 'Rebalance …');
+    await visitor.fills('Amount in sat', '20000');
+    await visitor.fills('Other channel', 'bob');
+    await expectSound(visitor);
+    await visitor.press('Enter');
+    await visitor.clicks('button', /^Move it for at most/);
+    await visitor.sees(/moved, for a fee of/);
+    await expect.poll(async () => (await channelWith(alice, carol)).localMsat).toBe(localMsat + 20_000_000n);
+
+    const { invoice } = await dave.invoice({ amountMsat: 1_000_000n, amp: true });
+    await visitor.goTo('#/');
+    await visitor.clicks('button', /^Send/);
+    await visitor.fills('To', invoice);
+    await visitor.press('Enter');
+    await visitor.sees(/allow it under/i);
+    await visitor.page.getByText('Route and AMP', { exact: true }).click();
+    await visitor.fills('First channels', 'carol');
+    await visitor.find('checkbox', /^Pay an AMP invoice/).check();
+    await expectSound(visitor);
+    await visitor.clicks('button', 'Review');
+    await visitor.clicks('button', /^Pay at most/);
+    await visitor.sees(/paid, for a fee of/);
+    expect(routesOf((await alice.payments()).payments[0]!)).toEqual(['carol dave']);
   });
 });
