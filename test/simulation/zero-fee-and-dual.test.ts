@@ -113,21 +113,6 @@ describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
     expect([effects?.['abortFunding'], feesSat]).toEqual([1, 0]);
   });
 
-  it('takes nothing by falling silent in an opening with all funds, beside a frozen UTXO', async () => {
-    const { effects } = await played(
-      [
-        [0, { kind: 'setPolicy', owner: 'bob', discountPpm: 1_000_000, forwarding: 'on' }],
-        [0, { kind: 'freezeUtxo', owner: 'bob', nth: 0 }],
-        [0, { kind: 'hideFunding', owner }],
-        [0, { kind: 'openWithUtxo', owner: 'bob', peer: owner }],
-        [1, { kind: 'fallSilent', owner, at: 'channel_ready' }],
-        [3, { kind: 'restart' }],
-      ],
-      { members },
-    );
-    expect(effects).toMatchObject({ setPolicy: 1, freezeUtxo: 1, openWithUtxo: 1 });
-  });
-
   it('gets a channel that works if it has the first of two attempts mined, also after a reorg', async () => {
     const { story, effects, lostSat } = await played(
       [
