@@ -300,7 +300,7 @@ async function leaveUnfinished(busy: BusyMesh) {
   const urls = { returnUrl: 'https://shop.example/thanks', cancelUrl: 'https://shop.example/cart' };
   const order = await busy.call(bob, 'order', { amountMsat: 1_000n, description: 'open', ...urls });
   await busy.invoice(bob, { expirySeconds: 5, temporary: true });
-  const reusable = await busy.invoice(bob, { amp: true, routeHints: [alice.nodeId] });
+  const reusable = await busy.invoice(bob, { amp: true, routeHints: [`${alice.nodeId}:104x1x0:1000:100:40`] });
   const { paymentSecret } = decodeInvoice(reusable.invoice);
   for (const flaw of ['none', 'incomplete'] as const)
     await sendAmp(busy, ampSetOf(busy, { flaw, count: 1, amountMsat: 2_000_000n, paymentSecret: paymentSecret! }));
