@@ -1,5 +1,5 @@
 /** The dashboard shows a rebalance as a cost of its fee, and shows the inbound fees of other nodes. */
-import { expect, it, onTestFinished } from 'vitest';
+import { it, onTestFinished } from 'vitest';
 import { startInProcess } from '../../src/devnet/testing/in-process/mesh.ts';
 import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
