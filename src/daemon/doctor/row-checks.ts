@@ -25,7 +25,7 @@ import { readMovement } from '../../lightning/feed/money-feed.ts';
 import { codeRows } from '../../lightning/offers/code-store.ts';
 import { OFFER_TABLE } from '../../lightning/offers/offers.ts';
 import { PAYOUT_TABLE } from '../../lightning/offers/payouts.ts';
-import { orderLinkRows } from '../../lightning/payments/receiving/orders.ts';
+import { orderIdRows, orderLinkRows } from '../../lightning/payments/receiving/orders.ts';
 import { circuitRows } from '../../lightning/payments/storage/circuit-store.ts';
 import { invoiceRows } from '../../lightning/payments/storage/invoice-rows.ts';
 import { paymentRows } from '../../lightning/payments/storage/payment-rows.ts';
@@ -112,6 +112,7 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   paymentRows,
   invoiceRows,
   orderLinkRows,
+  orderIdRows,
   circuitRows,
   tipRows,
   codeRows(OFFER_TABLE),

@@ -14,6 +14,7 @@ import { paidMsatOf } from '../../common/paid-amount.ts';
 import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import { substituteHashOf } from '../../lightning/payments/receiving/live-invoice.ts';
+import { orderIdRows } from '../../lightning/payments/receiving/orders.ts';
 import { Archived } from '../../lightning/payments/storage/archived.ts';
 import { CircuitStore, forwardRecord } from '../../lightning/payments/storage/circuit-store.ts';
 import { InvoiceStore } from '../../lightning/payments/storage/invoice-store.ts';
@@ -97,6 +98,7 @@ export function invoicePortions(node: Node, limit: Limit): Iterable<Portion> {
     if (stored === undefined) return undefined;
     const metadata = appMetadata(database, 'incoming', row);
     const [record, order] = [payments.getInvoice(hash), orders.ofInvoice(hash)];
+    if (order !== undefined) orderIdRows.one(database, { payment_hash: hash, id: order.orderId });
     const view = { ...order, ...show(record) };
     return {
       lines: [lineOf(headOf('invoice', row), invoiceWithOrder, view), ...metadata.lines],

@@ -1,6 +1,6 @@
 import { isPageUrl } from '../../../common/input/page-url.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
-import { RowReader } from '../../../common/storage/row-reader.ts';
+import { plainRows, RowReader } from '../../../common/storage/row-reader.ts';
 
 export const orderMigrations: readonly Migration[] = [
   {
@@ -41,6 +41,10 @@ export const orderLinkRows = new RowReader<Omit<OrderRow, 'id'>, Pick<Order, 're
   columns: 'payment_hash, return_url, cancel_url',
   formats: { return_url: isPageUrl, cancel_url: isPageUrl },
   decode: (row) => ({ returnUrl: row.return_url ?? undefined, cancelUrl: row.cancel_url ?? undefined }),
+});
+
+export const orderIdRows = plainRows<Pick<OrderRow, 'payment_hash' | 'id'>>('orders', ['payment_hash'], {
+  id: (id: string) => /^[0-9a-f]{32}$/.test(id),
 });
 
 export class Orders {
