@@ -57,8 +57,9 @@ export function overviewOf(node: ApiNode): Overview {
     fees: { dayMsat: earned(1), weekMsat: earned(7), monthMsat: earned(30), totalMsat: earnedMsat, lostMsat },
     forwards: payments.countForwards(),
     payments: countBy(['succeeded', 'failed', 'inFlight'], (status) => {
+      if (status === 'inFlight') return payments.listPayments({ status, limit: 0 }).total;
       const { total } = payments.listPayments({ status, transfers: false, limit: 0 });
-      return status === 'inFlight' ? total : total + payments.archived.total(`payments ${status}`).total;
+      return total + payments.archived.total(`payments ${status}`).total;
     }),
     invoices: countBy(['paid', 'open'], (status) => {
       const { total } = payments.listInvoices({ status, transfers: false, limit: 0 });

@@ -14,7 +14,7 @@ type Asked = Omit<Input<'payments'>, 'status'>;
  */
 export function pageOf(
   node: OwnChannels & NodeNames,
-  { since, until, paidSince, paidUntil, channel, limit, offset, cursor, transfers = false }: Asked,
+  { since, until, paidSince, paidUntil, channel, limit, offset, cursor }: Asked,
   caller: Token | undefined,
 ): Page {
   if (channel !== undefined) requireRight(caller, ['read'], 'filtering by channel');
@@ -28,6 +28,5 @@ export function pageOf(
     limit,
     offset,
     cursor,
-    transfers,
   });
 }

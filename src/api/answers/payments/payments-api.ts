@@ -55,7 +55,12 @@ export function paymentsApi(node: ApiNode): Methods {
     invoices: async ({ paymentHash, setId, label, status, offer, ...query }, caller) => {
       const show = invoiceViewer(node, caller);
       const list = (filter: InvoiceQuery): Output<'invoices'> => {
-        const asked = { ...pageOf(node, query, caller), ...(status && { status }), ...filter };
+        const asked = {
+          ...pageOf(node, query, caller),
+          ...(status && { status }),
+          transfers: query.transfers ?? false,
+          ...filter,
+        };
         const { total, invoices, next } = payments.listInvoices(asked);
         return { total, invoices: invoices.map(show), ...(next !== undefined && { next }) };
       };
@@ -86,7 +91,9 @@ export function paymentsApi(node: ApiNode): Methods {
     },
     payments: async ({ status, ...query }, caller) => {
       const own = seesAll(caller) ? undefined : caller?.id;
-      const asked = { ...pageOf(node, query, caller), ...defined({ status, tokenId: own }) };
+      // A stuck transfer locks funds like any payment, so it must not be hidden.
+      const transfers = query.transfers ?? (status === 'inFlight' ? undefined : false);
+      const asked = { ...pageOf(node, query, caller), ...defined({ status, transfers, tokenId: own }) };
       const { total, payments: list, next } = payments.listPayments(asked);
       return { total, payments: list.map(view), ...(next !== undefined && { next }) };
     },

@@ -3,7 +3,7 @@
  * its routing fee is a cost. This module alone decides what a transfer is, and stores the result:
  *
  * - `invoices.transferred_msat` is the sum of the invoice's HTLCs that came with the onion of one of our own payments.
- *   Other payers may send the rest. The invoice is a transfer if there is no rest.
+ *   Other payers may send the rest. The invoice is a transfer once it is paid, if there is no rest.
  * - `payments.is_transfer` is set for a circular payment. It is cleared if the payment succeeds although nothing has
  *   come back, since a node on the route then knew the preimage and kept the money.
  *
@@ -19,7 +19,7 @@ import type { StoredPayment } from './payment-store.ts';
 /** The SQL condition for the transfers in each table. It must equal that of the table's index `…_transfers`. */
 export const IS_TRANSFER = {
   payments: 'is_transfer',
-  invoices: 'transferred_msat >= COALESCE(received_msat, total_msat)',
+  invoices: 'transferred_msat >= received_msat',
 } as const;
 
 export const isNoTransfer = (table: keyof typeof IS_TRANSFER): string => `(${IS_TRANSFER[table]}) IS NOT TRUE`;
@@ -35,8 +35,8 @@ export const transfersMigration: Migration = {
     CREATE INDEX payments_transfers ON payments (created_ms, purpose, state, is_transfer) WHERE is_transfer;
     UPDATE invoices SET transferred_msat = COALESCE(received_msat, total_msat)
       WHERE payment_hash IN (SELECT payment_hash FROM payments WHERE is_transfer AND state <> 'failed');
-    CREATE INDEX invoices_transfers ON invoices (created_ms, state, transferred_msat, received_msat, total_msat)
-      WHERE transferred_msat >= COALESCE(received_msat, total_msat);
+    CREATE INDEX invoices_transfers ON invoices (created_ms, state, transferred_msat, received_msat)
+      WHERE transferred_msat >= received_msat;
   `,
 };
 

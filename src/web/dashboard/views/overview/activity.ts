@@ -62,6 +62,7 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
   });
   const received = [...new Map(recent.invoices.map((invoice) => [invoice.paymentHash, invoice])).values()]
     .filter(({ status }) => status === 'paid' || status === 'accepted')
+    .filter(({ status, transferredMsat }) => status === 'paid' || transferredMsat === undefined)
     .flatMap(rowsOfInvoice);
   const peerAt = (end: { readonly channelId?: string | undefined }): string => {
     const peer = peers.find(({ channelId }) => channelId === end.channelId);

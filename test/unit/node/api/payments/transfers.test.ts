@@ -118,9 +118,25 @@ describe('a transfer between own channels', () => {
     const { invoice, paymentHash } = await alice.invoice({ amountMsat });
     await mesh.hold(mesh.node('bob'));
     expect((await alice.pay({ invoice, circular: true, timeoutSeconds: 1 })).status).toBe('inFlight');
+    expect([(await alice.payments({ status: 'inFlight' })).total, (await alice.overview()).payments.inFlight]).toEqual([
+      1, 1,
+    ]);
     await carol.pay({ invoice });
     expect((await alice.feed({ limit: 1 })).events).toMatchObject([{ type: 'invoice.paid', data: { paymentHash } }]);
     expect(netsOf(await alice.books({})).receipt).toBe(SALE_MSAT + amountMsat);
+  });
+
+  it('stays among the accepted invoices until its maker settles it', async () => {
+    const { mesh, alice } = await ring();
+    const preimage = '18'.repeat(32);
+    const paymentHash = hexOf(sha256(bytesOf(preimage)));
+    const { invoice } = await alice.holdinvoice({ amountMsat, paymentHash });
+    await alice.pay({ invoice, circular: true, timeoutSeconds: 1 });
+    expect((await alice.invoices({ status: 'accepted' })).invoices).toMatchObject([{ transferredMsat: amountMsat }]);
+    await mesh.restart('alice');
+    await alice.settleinvoice({ paymentHash, preimage });
+    await expect.poll(async () => (await alice.payment({ paymentHash })).status).toBe('succeeded');
+    expect(await tradeOf(alice)).toEqual(ONE_SALE);
   });
 
   it('is not a circular payment that succeeds without arriving', async () => {
