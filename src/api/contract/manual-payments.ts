@@ -74,7 +74,7 @@ export const manualPaymentsMethods = {
       'those in flight never exceed its total. Only an idempotency key tells a repeated call from a further part.',
     http: { method: 'POST', path: '/v1/payments/route', onlyReads: false, needsChain: true },
     waitsFor: 'part',
-    spends: { done: 'the part was sent', shownBy: '`runnel payments`' },
+    spends: { done: 'the part was sent', shownBy: '`runnel payment <payment hash>`' },
     needs: ['pay'],
     input: z.strictObject({
       target: z

@@ -140,7 +140,7 @@ export const routesMethods = {
       'channel that you did not allow, the node refuses it and pays no fee.',
     http: { method: 'POST', path: '/v1/payments/rebalance', onlyReads: false, needsChain: true },
     waitsFor: 'payment',
-    spends: { done: 'the payment was made', shownBy: '`runnel payments`' },
+    spends: { done: 'the payment was made', shownBy: '`runnel payments --transfers`' },
     needs: ['pay'],
     input: z.strictObject({
       amountMsat: msat.meta({ description: 'Amount to move' }),

@@ -78,7 +78,7 @@ export const methods = {
     needs: 'all',
     input: z.strictObject({
       psbt: psbtText.meta({ description: `Unsigned PSBT ${FORMS}` }),
-      ...openingsMethods.openmany.input.omit({ zeroConf: true, feeratePerKw: true }).shape,
+      ...openingsMethods.openmany.input.omit({ zeroConf: true, feeratePerKw: true, utxos: true }).shape,
     }),
     output: toSign.extend({ reserveWarning }),
     cli: {

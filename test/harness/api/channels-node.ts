@@ -53,6 +53,7 @@ function nodeOf(bench: Bench): ApiNode {
     }),
     gossip: { store: { alias: () => undefined } },
     graph: { nodeIds: () => [].values() },
+    announcements: { delayed: () => undefined },
     updates: { theirs: () => undefined },
     peers: { list: () => [], isUp: (nodeId) => bench.up.has(nodeId), features: () => new Uint8Array() },
     chosenPeers: new Set(),

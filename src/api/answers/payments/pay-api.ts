@@ -120,6 +120,12 @@ async function payRequest(node: ApiNode, input: PayInput, tokenId: number | unde
   const pay = async (candidate: Candidate): Promise<Output<'pay'>> =>
     begunView(node, await payments.pay(defined({ ...request, ...candidate }), tokenId));
   if (!mayHaveWays(text)) return search.run(pay);
+  // The ways of a request exclude each other by their payment hashes, and an AMP payment has a random one.
+  if (request.amp === true)
+    throw new PaymentError(
+      'amp_unsupported',
+      '--amp needs the invoice itself, and not an address or a URI with several ways',
+    );
 
   const earlier = earlierPayment(node, search, tokenId);
   if (earlier !== undefined) return begunView(node, earlier);

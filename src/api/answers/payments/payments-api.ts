@@ -20,7 +20,7 @@ import { findPayee } from '../refs/find-node.ts';
 import { invoiceViewer } from './invoice-htlcs.ts';
 import { invoiceTermsOf } from './invoice-terms.ts';
 import { pageOf } from './list-query.ts';
-import { keyFor } from './payment-keys.ts';
+import { keyFor, once } from './payment-keys.ts';
 import { defined, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
 import { withSteering } from './steering.ts';
@@ -86,8 +86,9 @@ export function paymentsApi(node: ApiNode): Methods {
         throw new ApiError('invalid', 'invalid_request', 'several parts need --amp, and --amp excludes --preimage');
       const payee = findPayee(node, nodeId);
       const key = keyFor(idempotencyKey, [payee, input.preimage, ...records], input.amountMsat, caller?.id);
-      const call = { ...defined({ key, ...withSteering(node, input) }), nodeId: payee };
-      return view(await payments.keysend({ ...call, customRecords: records.map(readRecord) }, caller?.id));
+      const terms = { nodeId: payee, customRecords: records.map(readRecord) };
+      const call = () => ({ ...defined({ key, ...withSteering(node, input) }), ...terms });
+      return view(await once(node, key, () => payments.keysend(call(), caller?.id)));
     },
     payments: async ({ status, ...query }, caller) => {
       const own = seesAll(caller) ? undefined : caller?.id;

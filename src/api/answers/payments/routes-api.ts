@@ -8,7 +8,7 @@ import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findNode } from '../refs/find-node.ts';
-import { keyFor } from './payment-keys.ts';
+import { keyFor, once } from './payment-keys.ts';
 import { begunView, defined, routeView } from './payment-views.ts';
 import { ownChannelId, withSteering } from './steering.ts';
 
@@ -41,10 +41,11 @@ export function routesApi(node: ApiNode): Methods {
       };
     },
     rebalance: async ({ from, to, idempotencyKey, ...request }, caller) => {
-      const [fromId, toId] = [from, to].map((ref) => (ref === undefined ? undefined : ownChannelId(node, ref)));
       const key = keyFor(idempotencyKey, ['rebalance', from, to], request.amountMsat, caller?.id);
-      const call = defined({ from: fromId, to: toId, key, ...withSteering(node, request) });
-      const payment = await payments.rebalance(call, caller?.id);
+      const payment = await once(node, key, () => {
+        const [fromId, toId] = [from, to].map((ref) => (ref === undefined ? undefined : ownChannelId(node, ref)));
+        return payments.rebalance(defined({ from: fromId, to: toId, key, ...withSteering(node, request) }), caller?.id);
+      });
       return begunView(node, payment);
     },
   };

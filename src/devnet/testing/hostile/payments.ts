@@ -251,7 +251,8 @@ export class Payments {
       if (move.by === 'hash') return payments.payHash(terms);
       if (move.by === 'amp') return payments.keysend({ amp: true, key, maxParts: 1, ...terms });
       const steering = { via: [{ nodeId: to.nodeId }] };
-      return (await payments.sendRoute({ payment: { steering, ...terms }, part: undefined }))[0];
+      const read = () => ({ payment: { steering, ...terms }, part: undefined });
+      return (await payments.sendRoute({ paymentHash: terms.paymentHash, read }))[0];
     };
     const calls = await this.#whileUp(Promise.allSettled(Array.from({ length: move.calls }, call)));
     const begun = calls?.find((each) => each.status === 'fulfilled')?.value;

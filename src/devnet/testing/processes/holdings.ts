@@ -33,6 +33,11 @@ async function gainOf(client: Client): Promise<Msat> {
   for await (const { payments } of pages((page) => client.payments({ status: 'succeeded', ...page }))) {
     for (const payment of payments) gainedMsat -= payment.amountMsat + payment.feeMsat;
   }
+  for await (const { payments } of pages((page) =>
+    client.payments({ status: 'succeeded', transfers: true, ...page }),
+  )) {
+    for (const payment of payments) gainedMsat -= payment.feeMsat;
+  }
   return gainedMsat;
 }
 

@@ -24,11 +24,18 @@ export interface GivenHop {
 }
 
 /** Makes a route of the caller's HTLCs. Throws `PaymentError` if the route is unsafe or breaks the request's limits. */
-export function routeOfHops(hops: readonly GivenHop[], limits: RouteRequest, directory: ChannelDirectory): Route {
+export function routeOfHops(
+  hops: readonly GivenHop[],
+  limits: RouteRequest,
+  directory: ChannelDirectory,
+  self: NodeId,
+): Route {
   const [first, last] = [hops[0], hops.at(-1)];
   if (first === undefined || last === undefined) throw routeInvalid('expected a route of at least one hop');
   if (last.nodeId !== limits.payee)
     throw routeInvalid(`expected a route to ${limits.payee}, got one to ${last.nodeId}`);
+  if (hops.slice(0, -1).some(({ nodeId }) => nodeId === self))
+    throw routeInvalid('the route passes through this node, which would pay a forwarding fee to itself');
   checkAmount(last.amountMsat);
   if (directory.byShortChannelId(first.shortChannelId)?.peer !== first.nodeId)
     throw routeInvalid(

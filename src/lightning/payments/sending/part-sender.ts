@@ -46,8 +46,9 @@ export class PartSender {
   }
 
   /**
-   * Called for each HTLC whose onion ends at this node. If it is a part of our own circular payment, records the channel
-   * that it came over. Returns false if the payment does not allow that channel.
+   * Called for each HTLC whose onion ends at this node. Returns false if the HTLC must not pay the invoice of our circular
+   * payment. Only a part in flight may do that, over a channel that the payment allows. Any other HTLC, even one with the
+   * onion of a failed part, would reveal the preimage to a node that holds one of our parts.
    */
   admitsReturn(channelIndex: number, paymentHash: Uint8Array, sharedSecret: Uint8Array): boolean {
     const payment = this.#live.size === 0 ? undefined : this.#live.get(hashKey(paymentHash));
@@ -57,7 +58,7 @@ export class PartSender {
         .slice(-1)
         .some((secret) => equals(secret, sharedSecret));
     const part = outstanding(payment.actor.data).find(isThis);
-    if (part === undefined) return true;
+    if (part === undefined) return false;
     const { directory } = this.#options;
     const isAllowed = mayReturnOver({ payment, part }, channelIndex, directory);
     const shortChannelId = directory.byIndex(channelIndex)?.shortChannelId;
@@ -165,6 +166,9 @@ export class PartSender {
   }
 
   #failed(found: LivePart, { outcome, failure }: PartReport): void {
+    // The caller may have got a fee, an expiry or a node wrong. The router would blame a sound channel for that.
+    if (found.payment.search.guided !== undefined && !isUnknownToPayee(outcome))
+      return this.#partFailed(found, { failure, mayRetry: false, isUnknownToPayee: false });
     const busyHop = this.#busy.ended(found, outcome);
     const advice = this.#learn(found, { isBusy: busyHop !== undefined, ...outcome });
     const { search } = found.payment;

@@ -34,7 +34,8 @@ export interface Payable {
   readonly description: string | undefined;
   readonly expiresAtMs: number;
   readonly parts: 'required' | 'allowed' | 'forbidden';
-  readonly amp: 'required' | 'allowed' | 'forbidden';
+  /** True if the invoice requires AMP. One that merely allows it is paid by its hash, so that it is paid only once. */
+  readonly isAmp: boolean;
   readonly way: NamedPayee | HiddenPayee;
 }
 
@@ -84,17 +85,12 @@ function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Paya
     expiresAtMs,
     // BOLT 9, `basic_mpp`: a payee without this feature accepts only a single part.
     parts: hasFeature(invoice.features, 'basic_mpp') ? 'allowed' : 'forbidden',
-    amp: ampOf(invoice.features),
+    isAmp: requiresFeature(invoice.features, 'amp'),
     // Blinded paths in a BOLT 11 invoice are an lnd feature, and lnd already includes an expiry margin in each path's
     // CLTV delta. We add no margin of our own, because it could push the HTLC's expiry past the maximum that a
     // short-lived path allows.
     way: blindedPaths === undefined ? namedPayee(invoice) : { paths: blindedPaths, expiryMargin: 0 },
   };
-}
-
-function ampOf(features: Uint8Array): Payable['amp'] {
-  if (!hasFeature(features, 'amp')) return 'forbidden';
-  return requiresFeature(features, 'amp') ? 'required' : 'allowed';
 }
 
 const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, routeHints }: Invoice): NamedPayee => ({
@@ -125,7 +121,7 @@ function ofBolt12(text: string, { chainHash }: PayerNetwork, nowMs: number): Pay
     description: invoice.offerDescription,
     expiresAtMs: invoiceExpiresAtMs(invoice),
     parts: multiPart(invoice),
-    amp: 'forbidden',
+    isAmp: false,
     way: { paths, expiryMargin: DEFAULT_EXPIRY_MARGIN },
   };
 }

@@ -44,6 +44,8 @@ export interface PayRequest extends PaymentLimits {
   readonly circular?: boolean;
   /** Pays by AMP. An AMP payment has no proof of payment, so the payer must ask for it. */
   readonly amp?: boolean;
+  /** A probe pays nothing, so it may test the way to any kind of invoice. */
+  readonly isProbe?: boolean;
 }
 
 export interface KeysendRequest extends PaymentLimits {
@@ -138,7 +140,7 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   // signing key or by the invoice string.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
     throw ownInvoice();
-  checkAmp(invoice, request.amp === true);
+  if (request.isProbe !== true) checkAmp(invoice, request.amp === true);
   checkSteering(request.steering, payee, 'paths' in way);
   const { details, ...end } =
     'paths' in way
@@ -168,10 +170,10 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   return request.amp === true ? asAmp(plan, request, payer.randomBytes) : plan;
 }
 
-function checkAmp({ amp, way }: Payable, isWanted: boolean): void {
-  if (amp === 'required' && !isWanted)
+function checkAmp({ isAmp, way }: Payable, isWanted: boolean): void {
+  if (isAmp && !isWanted)
     throw new PaymentError('invoice_needs_amp', 'this is an AMP invoice, whose payment yields no proof of payment');
-  if (isWanted && (amp === 'forbidden' || 'paths' in way))
+  if (isWanted && (!isAmp || 'paths' in way))
     throw new PaymentError('amp_unsupported', 'this is not an AMP invoice: pay it without --amp');
 }
 

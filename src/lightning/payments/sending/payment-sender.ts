@@ -98,8 +98,9 @@ export class PaymentSender {
   /** Returns the part that makes a new one unnecessary: one that has paid the hash, or that the same key has sent. */
   earlierPart(paymentHash: Uint8Array, key: IdempotencyKey | undefined): number | undefined {
     const live = this.#live.get(hashKey(paymentHash));
-    const { parts = [] } = live?.actor.data ?? this.#options.store.get(paymentHash)?.data ?? {};
-    const keys = key !== undefined && live?.tokenId === key.tokenId ? live?.search.guided?.keys : undefined;
+    const payment = live === undefined ? this.#options.store.get(paymentHash) : storedPayment(live);
+    const parts = payment?.data.parts ?? [];
+    const keys = key !== undefined && payment?.tokenId === key.tokenId ? payment?.search.guided?.keys : undefined;
     const isSame = ({ number, outcome }: PaymentPart): boolean =>
       keys !== undefined && keys[number] === key?.key && outcome?.kind !== 'failed';
     return (parts.find(isSame) ?? parts.find(({ outcome }) => outcome?.kind === 'succeeded'))?.number;

@@ -1,9 +1,12 @@
+import { concat } from 'uint8arrays';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import { PaymentError } from '../errors.ts';
+import { isBolt12 } from '../in-turn-payments.ts';
 import type { Labels } from '../storage/labels.ts';
 import type { PaymentStore } from '../storage/payment-store.ts';
 import type { HtlcSwitch } from '../switch/htlc-switch.ts';
@@ -43,11 +46,17 @@ export interface InvoiceCall extends PayRequest, PayOnce, Pick<PaymentPlan, 'pur
   readonly again?: boolean;
 }
 
-export interface GivenRouteCall extends PayOnce {
+export interface GivenPart {
   /** The whole payment. Its limits apply to this part alone. */
   readonly payment: PayRequest | HashRequest;
   /** The HTLCs of the part, or its amount. With an amount, the route follows the payment's `steering.via`. */
   readonly part: readonly GivenHop[] | Msat | undefined;
+}
+
+export interface GivenRouteCall extends PayOnce {
+  readonly paymentHash: Uint8Array;
+  /** Finds the hops that the caller has named. A repeated call does not need them, and they may be gone by then. */
+  readonly read: () => GivenPart;
 }
 
 /** A part of a payment, by its number. */
@@ -79,9 +88,13 @@ export class PaymentStarter {
   pay({ label, purchase, key, isNew = false, again, ...request }: InvoiceCall, tokenId?: number): Uint8Array {
     const { actors, alternatives } = this.#options;
     // Each AMP payment has a new hash, so a key takes the place of the hash in preventing a second payment.
-    const ampKey = request.amp === true ? keyOfAmpInvoice(request.invoice, tokenId) : undefined;
-    const earlier = this.standingOf(key) ?? (again === true ? undefined : this.standingOf(ampKey));
+    const ampKey =
+      request.amp === true && !isBolt12(request.invoice) ? keyOfAmpInvoice(request.invoice, tokenId) : undefined;
+    const firstAmp = this.standingOf(ampKey);
+    const earlier = this.standingOf(key) ?? (again === true ? undefined : firstAmp);
     if (earlier !== undefined) return earlier;
+    // The key must keep naming a successful payment, so a further one waits for the outcome of the first.
+    if (firstAmp !== undefined) alternatives.paidAmong([firstAmp]);
     let plan: PaymentPlan;
     try {
       plan = this.planInvoice(request);
@@ -93,7 +106,7 @@ export class PaymentStarter {
       throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
     alternatives.check(request.invoice);
     const paymentHash = this.#start({ purchase, ...plan }, tokenId, { label, key });
-    if (ampKey !== undefined) actors.keys.set(ampKey, paymentHash);
+    if (ampKey !== undefined && firstAmp === undefined) actors.keys.set(ampKey, paymentHash);
     return paymentHash;
   }
 
@@ -111,7 +124,8 @@ export class PaymentStarter {
     if (request.preimage !== undefined && actors.payments.stateOf(plan.paymentHash) === 'succeeded')
       throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
     // The payee would learn the preimage, and could keep the invoice's payment if that passes through its node.
-    if (request.preimage !== undefined && actors.invoices.get(plan.paymentHash) !== undefined)
+    const status = request.preimage === undefined ? undefined : actors.invoices.get(plan.paymentHash)?.status;
+    if (status === 'open' || status === 'accepted')
       throw new PaymentError('preimage_used', 'an invoice of this node has this preimage: choose a new, random one');
     return this.#start(plan, tokenId, { label, key });
   }
@@ -143,19 +157,19 @@ export class PaymentStarter {
       );
       return this.#start(planCircle(plan, directory), tokenId, { label, key });
     } catch (error) {
-      actors.invoices.withdraw(made.paymentHash);
+      actors.invoices.discard(made.paymentHash);
       throw error;
     }
   }
 
   /** Sends one part over the caller's route. */
-  sendRoute({ payment, part, label, key }: GivenRouteCall, tokenId?: number): StartedPart {
+  sendRoute({ paymentHash, read, label, key }: GivenRouteCall, tokenId?: number): StartedPart {
     const { actors, alternatives, payer, labels } = this.#options;
-    const paymentHash = 'invoice' in payment ? paymentHashOf(payment.invoice) : payment.paymentHash;
     // This call throws if the key was used with other terms.
     this.standingOf(key);
     const earlier = actors.payments.earlierPart(paymentHash, key);
     if (earlier !== undefined) return { paymentHash, number: earlier };
+    const { payment, part } = read();
     if ('invoice' in payment) alternatives.check(payment.invoice);
     const whole =
       'invoice' in payment ? planInvoice(payment, payer, actors.moment()) : planHash(payment, actors.moment());
@@ -188,9 +202,9 @@ export class PaymentStarter {
     return state === undefined || state === 'failed' ? undefined : paymentHash;
   }
 
-  #routeOf(plan: PaymentPlan, part: GivenRouteCall['part'], isCircle: boolean): Route {
-    const { router, directory } = this.#options;
-    if (typeof part === 'object') return routeOfHops(part, plan.search.request, directory);
+  #routeOf(plan: PaymentPlan, part: GivenPart['part'], isCircle: boolean): Route {
+    const { router, directory, payer } = this.#options;
+    if (typeof part === 'object') return routeOfHops(part, plan.search.request, directory, payer.nodeId);
     const { request } = (isCircle ? planCircle(plan, directory) : plan).search;
     const current = { ...request, blockHeight: directory.currentHeight() };
     const result = router.findParts(current, 1);
@@ -261,6 +275,8 @@ export class PaymentStarter {
 
 /** No caller can choose this key, because the keys of callers have no control characters. */
 function keyOfAmpInvoice(invoice: string, tokenId: number | undefined): IdempotencyKey {
-  const terms = sha256(new TextEncoder().encode(invoice.toLowerCase()));
+  // The payee may issue the same invoice again, for example with new route hints.
+  const { payeeNodeId, paymentHash } = decodeInvoice(invoice);
+  const terms = sha256(concat([payeeNodeId, paymentHash]));
   return { key: `\n${hexOf(terms)}`, tokenId, terms };
 }

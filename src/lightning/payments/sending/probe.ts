@@ -36,7 +36,7 @@ export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: Rand
   if (BOLT12.test(target)) throw blinded();
   if (!NODE_ID.test(target)) {
     const asked = planInvoice(
-      { ...limits, invoice: target, ...(amountMsat !== undefined && { amountMsat }) },
+      { ...limits, isProbe: true, invoice: target, ...(amountMsat !== undefined && { amountMsat }) },
       payer,
       moment,
     );

@@ -111,7 +111,7 @@ interface EndedSearch {
   readonly records?: readonly (readonly [type: bigint, size: number])[] | undefined;
   readonly circular?: boolean | undefined;
   readonly paysCallersInvoice?: boolean | undefined;
-  readonly guided?: boolean | undefined;
+  readonly guided?: PaymentSearch['guided'] | undefined;
   /** The hash of each part of an AMP payment, by part number. */
   readonly amp?: Readonly<Record<number, Uint8Array>> | undefined;
   /** Only the blinded paths that were tried are kept. */
@@ -132,7 +132,7 @@ export function endedSearchText(
     records: details.customRecords?.map(({ type, value }) => [type, value.length] as const),
     circular: request.circular,
     paysCallersInvoice,
-    guided: guided && true,
+    guided,
     amp: amp && mapValues(amp.children, ({ paymentHash }) => paymentHash),
     paths: request.blindedPaths?.filter(({ index }) => routes.some(({ blindedPath }) => blindedPath?.index === index)),
   } satisfies EndedSearch);
@@ -152,7 +152,7 @@ export function readSearch(text: string, payee: NodeId, amountMsat: Msat): Payme
   return {
     maxParts: 1,
     ...(paysCallersInvoice && { paysCallersInvoice }),
-    ...(guided && { guided: { keys: [] } }),
+    ...(guided && { guided }),
     ...(amp && {
       amp: { root: erased, children: mapValues(amp, (paymentHash) => ({ paymentHash, rootShare: erased })) },
     }),

@@ -3,7 +3,8 @@
  * its routing fee is a cost. This module alone decides what a transfer is, and stores the result:
  *
  * - `invoices.transferred_msat` is the sum of the invoice's HTLCs that came with the onion of one of our own payments.
- *   Other payers may send the rest. The invoice is a transfer once it is paid, if there is no rest.
+ *   The invoice takes no other HTLC beside those, and is a transfer once it is paid. The unpaid invoice of a rebalance
+ *   is a transfer too, and has the value 0.
  * - `payments.is_transfer` is set for a circular payment. It is cleared if the payment succeeds although nothing has
  *   come back, since a node on the route then knew the preimage and kept the money.
  *
@@ -12,6 +13,7 @@
 import { equals } from 'uint8arrays';
 import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
+import { isRebalance } from '../sending/circles.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import type { StoredInvoice } from './invoice-store.ts';
 import type { StoredPayment } from './payment-store.ts';
@@ -19,7 +21,7 @@ import type { StoredPayment } from './payment-store.ts';
 /** The SQL condition for the transfers in each table. It must equal that of the table's index `…_transfers`. */
 export const IS_TRANSFER = {
   payments: 'is_transfer',
-  invoices: 'transferred_msat >= received_msat',
+  invoices: '(transferred_msat >= received_msat OR transferred_msat = 0)',
 } as const;
 
 export const isNoTransfer = (table: keyof typeof IS_TRANSFER): string => `(${IS_TRANSFER[table]}) IS NOT TRUE`;
@@ -35,8 +37,10 @@ export const transfersMigration: Migration = {
     CREATE INDEX payments_transfers ON payments (created_ms, purpose, state, is_transfer) WHERE is_transfer;
     UPDATE invoices SET transferred_msat = COALESCE(received_msat, total_msat)
       WHERE payment_hash IN (SELECT payment_hash FROM payments WHERE is_transfer AND state <> 'failed');
+    UPDATE invoices SET transferred_msat = 0 WHERE received_msat IS NULL AND transferred_msat IS NULL
+      AND payment_hash IN (SELECT payment_hash FROM payments WHERE is_transfer);
     CREATE INDEX invoices_transfers ON invoices (created_ms, state, transferred_msat, received_msat)
-      WHERE transferred_msat >= received_msat;
+      WHERE (transferred_msat >= received_msat OR transferred_msat = 0);
   `,
 };
 
@@ -63,6 +67,9 @@ export class Transfers {
     if (search.request.circular !== true) return;
     const isTransfer = state !== 'succeeded' || this.transferredMsat(data.paymentHash) > 0n;
     this.#database.run('UPDATE payments SET is_transfer = ? WHERE payment_hash = ?', isTransfer, data.paymentHash);
+    if (!isRebalance(search)) return;
+    const unpaid = 'payment_hash = ? AND transferred_msat IS NULL AND received_msat IS NULL';
+    this.#database.run(`UPDATE invoices SET transferred_msat = 0 WHERE ${unpaid}`, data.paymentHash);
   }
 
   /** Call this before an invoice's row is updated. The amount follows the HTLCs until the invoice is paid. */

@@ -8,6 +8,7 @@ import { ForwardQueue } from '../../../../src/lightning/payments/forwarding/forw
 import { PaymentService } from '../../../../src/lightning/payments/payment-service.ts';
 import { InvoiceRegistry } from '../../../../src/lightning/payments/receiving/invoice-registry.ts';
 import { IdempotencyKeys } from '../../../../src/lightning/payments/sending/idempotency-keys.ts';
+import { PartSender } from '../../../../src/lightning/payments/sending/part-sender.ts';
 import { PaymentSender } from '../../../../src/lightning/payments/sending/payment-sender.ts';
 import { PaymentStarter } from '../../../../src/lightning/payments/sending/payment-starter.ts';
 import { Refunds } from '../../../../src/lightning/payments/sending/refunds.ts';
@@ -198,6 +199,7 @@ describe('the actors', () => {
     OnionReplayLog,
     IdempotencyKeys,
     PaymentSender,
+    PartSender,
     IncomingHtlcs,
     Tips,
     HtlcResponder,
@@ -239,7 +241,7 @@ describe('the actors', () => {
       hub.handle({ type: 'htlcNotice', channelIndex: 10, notice: fake({ type, htlc: { id: 1n } }) }, fakeTurn());
     for (const name of ['Offered', 'Refused', 'Fulfilled', 'Failed', 'Returned']) {
       const hearers = [true, false].map((isForward) => reached(name.toLowerCase(), notify(`htlc${name}`), isForward));
-      expect(hearers).toEqual(['Circuits', 'Circuits PaymentSender']);
+      expect(hearers).toEqual(['Circuits', 'Circuits PartSender']);
     }
     expect([true, false].map((isForward) => reached('ended', notify('htlcEnded'), isForward))).toEqual([
       'Circuits HtlcInterceptor HtlcResponder IncomingHtlcs',

@@ -43,6 +43,7 @@ function setUp(given: Fake = {}) {
         held: { wants: () => world.isReserved },
       },
       invoices: { received: knows('invoices'), arrived: () => note('invoice') },
+      parts: { admitsReturn: () => true },
       maskedFailures: { has: knows('maskedFailures') },
       interceptor: {
         has: knows('interceptor'),

@@ -100,30 +100,22 @@ describe('a transfer between own channels', () => {
     expect(await tradeOf(alice)).toEqual(ONE_SALE);
   });
 
-  it("covers only this node's share of an invoice whose rest another node pays", async () => {
+  it('keeps a customer from paying its invoice while it is stuck, but not afterwards', async () => {
     const { mesh, host, alice, carol } = await ring();
-    const { invoice: target, paymentHash } = await alice.invoice({ amountMsat });
-    await Promise.all([
-      alice.sendroute({ target, via: ['bob', 'carol'], amountMsat: 3_000_000n }),
-      carol.sendroute({ target, via: ['alice'], amountMsat: 4_000_000n }),
-    ]);
-    await mesh.wait(1_000);
-    expect((await alice.invoices()).invoices[0]).toMatchObject({ paymentHash, transferredMsat: 3_000_000n });
-    expect(netsOf(await alice.books({}))).toMatchObject({ receipt: SALE_MSAT + 4_000_000n, rebalance: 0n });
-    expect(await bookFaults(host.simulation, 6)).toEqual([]);
-  });
-
-  it('is not an invoice that a customer pays while our own payment of it is stuck', async () => {
-    const { mesh, alice, carol } = await ring();
     const { invoice, paymentHash } = await alice.invoice({ amountMsat });
     await mesh.hold(mesh.node('bob'));
     expect((await alice.pay({ invoice, circular: true, timeoutSeconds: 1 })).status).toBe('inFlight');
     expect([(await alice.payments({ status: 'inFlight' })).total, (await alice.overview()).payments.inFlight]).toEqual([
       1, 1,
     ]);
+    expect((await carol.pay({ invoice })).status).toBe('failed');
+    await mesh.release(mesh.node('bob'));
+    await mesh.wait(1_000);
     await carol.pay({ invoice });
     expect((await alice.feed({ limit: 1 })).events).toMatchObject([{ type: 'invoice.paid', data: { paymentHash } }]);
     expect(netsOf(await alice.books({})).receipt).toBe(SALE_MSAT + amountMsat);
+    await mesh.wait(1_000);
+    expect(await bookFaults(host.simulation, 6)).toEqual([]);
   });
 
   it('stays among the accepted invoices until its maker settles it', async () => {
