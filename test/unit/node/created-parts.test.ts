@@ -6,6 +6,7 @@ import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { Lanes, type LaneForward } from '../../../src/lightning/payments/forwarding/lanes.ts';
+import { feedMigrations } from '../../../src/lightning/feed/schema.ts';
 import type { PaymentService } from '../../../src/lightning/payments/payment-service.ts';
 import { PaymentStore } from '../../../src/lightning/payments/storage/payment-store.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
@@ -39,6 +40,7 @@ const optionsOf = (rest: object): Fake => ({
 describe('the part that pays', () => {
   function paying(chainName = 'regtest') {
     void new ChannelStore(database);
+    database.migrate('feed', feedMigrations);
     const [alarms, publish, handedOut, turn] = [fakeAlarms(), vi.fn(), vi.fn(), fakeTurn()];
     const hub: PaymentService = createPayments(
       optionsOf({ chainName, events: { publish } }),

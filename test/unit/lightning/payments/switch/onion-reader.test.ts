@@ -101,10 +101,10 @@ describe('a hop of a blinded path', () => {
 });
 
 it.each([
-  [14, true, 'amp'],
+  [14, true, 'fail'],
   [14, false, 'fail'],
   [20, true, 'fail'],
-])('an unknown even record %i (final hop: %s) is answered by %s', (type, isLast, answer) => {
+])('an empty or unknown even record %i (final hop: %s) is answered by %s', (type, isLast, answer) => {
   const hop = { nodeId: us.nodeId, payload: Uint8Array.of(2, 1, 1, 4, 1, 1, type, 0) };
   const { instruction, lastExpiry } = read(isLast ? [hop] : [hop, { ...hop, nodeId: next }]);
   expect([instruction.type, lastExpiry]).toEqual([answer, 700]);
