@@ -9,6 +9,10 @@ const OF_METHOD = new RegExp(String.raw`\bsummary: ${TEXT},(?:\s*description: ${
 
 /** Takes TypeScript, and returns JavaScript. The compiler first joins each sum of string literals into one. */
 export async function withoutHelp(source: string): Promise<string> {
-  const { code } = await transform(source, { loader: 'ts', minifySyntax: true, tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } } });
+  const { code } = await transform(source, {
+    loader: 'ts',
+    minifySyntax: true,
+    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+  });
   return code.replace(OF_FIELD, '').replace(OF_METHOD, '');
 }

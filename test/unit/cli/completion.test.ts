@@ -24,7 +24,16 @@ describe('a command line is completed with', () => {
   it('every verb, and the verbs of a group', async () => {
     const all = new Set(topics.flatMap(([, verbs]) => verbs.map((verb) => verb.split(' ')[0] ?? '')));
     expect(new Set(await fitting(''))).toEqual(new Set([...all, 'help']));
-    expect(await fitting('pay')).toEqual(['pay', 'payments', 'payment', 'payout', 'payouts', 'paywall', 'payhash', 'payerproof']);
+    expect(await fitting('pay')).toEqual([
+      'pay',
+      'payments',
+      'payment',
+      'payout',
+      'payouts',
+      'paywall',
+      'payhash',
+      'payerproof',
+    ]);
     expect(await fitting('backup', '')).toEqual(['export', 'verify', 'peers', 'help']);
     expect(await fitting('help', 'stat')).toEqual(['statechart']);
     expect(await fitting('no-verb', '')).toEqual([]);

@@ -154,7 +154,10 @@ describe('a payment', () => {
     sent(1);
     payments.parts.returned(htlc(1), 'permanent_channel_failure');
     commit();
-    expect([payments.parts.fulfilled(htlc(2), filled(1)), payments.parts.fulfilled(htlc(1), filled(1))]).toEqual([false, true]);
+    expect([payments.parts.fulfilled(htlc(2), filled(1)), payments.parts.fulfilled(htlc(1), filled(1))]).toEqual([
+      false,
+      true,
+    ]);
     commit();
     expect([money, options.purchases.resume.mock.calls.length]).toEqual([['payment.failed', 'payment.succeeded'], 1]);
   });
@@ -215,7 +218,10 @@ describe('a payment', () => {
     expect(
       [store.charges.reset, options.purchases.reset, options.purchases.resume].map((each) => each.mock.calls.length),
     ).toEqual([1, 1, 1]);
-    expect([payments.parts.fulfilled(htlc(2), filled(2)), payments.parts.fulfilled(htlc(1), filled(1))]).toEqual([false, true]);
+    expect([payments.parts.fulfilled(htlc(2), filled(2)), payments.parts.fulfilled(htlc(1), filled(1))]).toEqual([
+      false,
+      true,
+    ]);
   });
 });
 
