@@ -77,6 +77,10 @@ export class InboundFees {
 
   /** Returns a lower bound on the edge's fee for HTLCs between `amount` and `ceiling`. */
   least(edge: number, amount: number, ceiling: number): number {
+    if (edge < this.#firstOfRequest && this.#adjacency.nextParallel[edge] === edge) {
+      const { inboundBase, inboundPpm } = this.#arrays;
+      return leastInboundFeeMsat(amount, ceiling, inboundBase[edge ^ 1] as number, inboundPpm[edge ^ 1] as number);
+    }
     const own = this.#twinOf(edge);
     let least = leastInboundFeeMsat(amount, ceiling, this.#baseOf(own), this.#rateOf(own));
     for (let other = this.#next(own); other !== own; other = this.#next(other))

@@ -219,6 +219,7 @@ export class Dijkstra {
     const discounts = this.#discounts;
     const node = this.nodeOf(state);
     const key = this.keyOf(state);
+    const open = this.openOf(state);
     const ownMask = nodeMask[node] as number;
     const ownProbability = isForward ? graph.nodeProbability(node) : 1;
     const isPriced = measure === 'cost' || measure === 'surcharged';
@@ -252,7 +253,14 @@ export class Dijkstra {
       else if (measure === 'blocks') reached += edges[at + CLTV] as number;
       else {
         let fee = forwardingFeeMsat(sent, edges[at + FEE_BASE] as number, edges[at + FEE_PPM] as number);
-        if (((ownMask | mask) & NODE_INBOUND_FEES) !== 0) fee = this.#feeOver(graph, metric, state, edge, other, fee);
+        if (((ownMask | mask) & NODE_INBOUND_FEES) !== 0) {
+          // Most edges cost too much even with the largest discount, and need no look at their inbound fee.
+          const mostDiscount = isForward ? -open : (mask & discounts) === 0 ? 0 : fee;
+          const nearest =
+            key + Math.max(fee - mostDiscount, 0) + (isPriced ? prices.ofLock(sent, edges[at + CLTV] as number) : 0);
+          if (nearest >= before || nearest > horizon.maxDistance) continue;
+          fee = this.#feeOver(graph, metric, state, edge, other, fee);
+        }
         reached += fee;
         if (isPriced && reached < before) {
           const blocks = edges[at + CLTV] as number;
