@@ -118,6 +118,12 @@ export class Mover {
         return payments.send(peer, toMsat(BigInt(move.sat)), move);
       case 'sendBy':
         return payments.sendBy(peer, toMsat(BigInt(move.sat)), move);
+      case 'circle': {
+        const [back, via = back] = [move.back, move.via ?? ''].map((name) => world.named(name)[0]?.peer);
+        if (back === undefined || via === undefined) return undefined;
+        const circle = { to: peer, back, via, expiry: world.mesh.chain.height + move.expiry };
+        return payments.circle(circle, toMsat(BigInt(move.sat)), move);
+      }
       case 'offline':
         return peer.goOffline();
       case 'comeBack':

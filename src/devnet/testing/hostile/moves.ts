@@ -144,6 +144,8 @@ export const MOVES = [
   move('send', { to: peer, sat, ...answer }, 4),
   // The owner's script repeats the call, which must pay only once.
   move('sendBy', { to: peer, sat, by: oneOf('hash', 'route', 'amp'), calls: whole(1, 3), ...answer }, 3),
+  // A circular payment leaves to `to`, and must return from `back`. With `via`, that neighbour returns it instead.
+  move('circle', { to: peer, back: peer, via: maybe(villain, 65), sat, expiry: whole(24, 60, 24), ...answer }, 4),
   move('forceClose', { peer }, 3),
   move('withdraw', { percent: oneOf(10, 50, 90, 100), owner: maybe(owner, 30) }, 2),
   // Splices with neighbours. A `decoy` is an output that looks like the victim's anchor.

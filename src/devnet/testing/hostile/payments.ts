@@ -24,6 +24,7 @@ import type { Seeded } from '../seeded.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import { ampHtlcs, isUnpayable } from './amp-sets.ts';
+import { hopsOf, lastOnionOf, type Circle } from './circles.ts';
 import type { Action, Answer, Note } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
 
@@ -41,12 +42,13 @@ export interface Payment {
   readonly hash: Uint8Array;
   readonly height: number;
   /** A payment `onward` goes through the victim to another whole node, so no neighbour sees its second HTLC. */
-  readonly kind: 'forward' | 'receive' | 'send' | 'onward';
+  readonly kind: 'forward' | 'receive' | 'send' | 'onward' | 'circle';
   readonly answer: Answer | undefined;
-  /** The payee's preimage, unless the victim is the payee. */
+  /** The payee's preimage, once the neighbours know it. */
   preimage?: Uint8Array | undefined;
   /** An HTLC of an AMP set has the hash of the set's record here: the receipt, or the victim's own payment. */
   amp?: { readonly receiptHash: Uint8Array; readonly isUnpayable: boolean };
+  circle?: Circle;
   incoming?: Leg;
   outgoing?: Leg;
 }
@@ -115,9 +117,13 @@ export class Payments {
 
   /** Must be called with each preimage that the victim sends to a neighbour. */
   reveal(preimage: Uint8Array): void {
-    const { kind, incoming } = this.of({ paymentHash: sha256(preimage) }) ?? {};
+    const payment = this.of({ paymentHash: sha256(preimage) });
+    const { kind, incoming } = payment ?? {};
     if (kind === 'receive' && incoming?.removal !== 'fulfilled') this.#noteEffect('receive');
     if (incoming !== undefined) incoming.removal = 'fulfilled';
+    if (payment?.circle === undefined) return;
+    payment.preimage = preimage;
+    this.answer(payment.circle.to);
   }
 
   forward(from: Neighbour, to: Neighbour, wantedMsat: Msat, count: number, blocks: number, answer: Answer): void {
@@ -262,6 +268,20 @@ export class Payments {
     else this.#note('send', begun.paymentHash, answerOf(to, move)).preimage = preimage;
   }
 
+  /** Lets the victim pay its own invoice over a route through its neighbours. */
+  async circle(circle: Circle, wantedMsat: Msat, answer: Answer): Promise<void> {
+    const { to, via } = circle;
+    const amountMsat = minOf(wantedMsat, minOf(this.#sendableMsat(to), via.spendableMsat) / 2n);
+    if (amountMsat <= 0n) return;
+    const { payments } = this.#victim.node;
+    const made = await this.#whileUp(payments.createInvoice({ amountMsat, description: 'transfer' }));
+    if (made?.invoice === undefined) return;
+    const { invoice, paymentHash } = made;
+    this.#note('circle', paymentHash, answerOf(to, answer)).circle = circle;
+    const part = hopsOf(circle, this.#victim.nodeId, amountMsat);
+    await this.#whileUp(payments.sendRoute({ paymentHash, read: () => ({ payment: { invoice }, part }) }));
+  }
+
   #allowed(count: number): number {
     const allowed = Math.min(count, Math.max(this.#htlcsLeft, 1));
     this.#htlcsLeft -= allowed;
@@ -292,7 +312,7 @@ export class Payments {
     const payment = this.of(htlc);
     if (payment === undefined || payment.outgoing !== undefined) return payment;
     payment.outgoing = { peer, amountMsat: htlc.amountMsat, expiry: htlc.cltvExpiry };
-    if (payment.kind === 'forward' || payment.kind === 'send') this.#noteEffect(payment.kind);
+    if (payment.kind !== 'receive' && payment.kind !== 'onward') this.#noteEffect(payment.kind);
     return payment;
   }
 
@@ -309,7 +329,7 @@ export class Payments {
       );
     if (this.#ampSends.size > 0 && this.of(htlc) === undefined) this.#noteAmpPart(htlc, onion().amp);
     const payment = this.outgoing(peer, htlc);
-    if (payment !== undefined) payment.preimage ??= onion().keysendPreimage;
+    if (payment !== undefined && payment.kind !== 'circle') payment.preimage ??= onion().keysendPreimage;
     return payment;
   }
 
@@ -324,15 +344,28 @@ export class Payments {
 
   #answerTo(peer: Neighbour, htlc: HtlcDetails): ExternalChannelEvent[] {
     const payment = this.#read(peer, htlc);
+    if (payment !== undefined) this.#sendBack(payment, htlc);
     const { answer, outgoing, preimage, height = 0 } = payment ?? {};
-    if (!peer.isUsable || answer === undefined || outgoing === undefined || preimage === undefined) return [];
+    if (!peer.isUsable || answer === undefined || outgoing === undefined) return [];
+    // The first neighbour of a circle gives up if no preimage has come back within a block.
+    if (preimage === undefined && (payment?.kind !== 'circle' || this.#mesh.chain.height <= height)) return [];
     if (answer.answer === 'withhold' || this.#mesh.chain.height < height + answer.after) return [];
-    outgoing.removal = answer.answer === 'fulfill' ? 'fulfilled' : 'failed';
     const removal =
-      answer.answer === 'fulfill'
+      answer.answer === 'fulfill' && preimage !== undefined
         ? ({ kind: 'fulfilled', paymentPreimage: preimage } as const)
         : ({ kind: 'failed', reason: new Uint8Array(292) } as const);
+    outgoing.removal = removal.kind;
     return [{ type: 'removeHtlc', id: htlc.id, removal }];
+  }
+
+  /** Returns the HTLC of a circular payment to the victim, once. */
+  #sendBack(payment: Payment, htlc: HtlcDetails): void {
+    const { circle, incoming, number } = payment;
+    if (circle === undefined || incoming !== undefined || !circle.via.isUsable) return;
+    const [{ via: peer, expiry }, { amountMsat, paymentHash }] = [circle, htlc];
+    payment.incoming = { peer, amountMsat, expiry };
+    const terms = { amountMsat, paymentHash, cltvExpiry: expiry, onionRoutingPacket: lastOnionOf(circle, htlc) };
+    peer.tell({ type: 'addHtlc', reference: String(number), ...terms });
   }
 
   #note(kind: Payment['kind'], hash: Uint8Array, answer: Answer | undefined): Payment {

@@ -131,7 +131,7 @@ export class Suspense {
     if (outgoing !== undefined && !isKnown && this.#isPending(payment, outgoing))
       return this.#of(outgoing).wouldClaim(payment);
     if (incoming === undefined || !this.#isPending(payment, incoming)) return false;
-    return kind === 'receive' || (outgoing !== undefined && this.#isPaidOut(payment, outgoing));
+    return kind === 'receive' || kind === 'circle' || (outgoing !== undefined && this.#isPaidOut(payment, outgoing));
   }
 
   #isPaidOut(payment: Payment, outgoing: Leg): boolean {

@@ -300,7 +300,7 @@ export class Tactics {
   #isLive({ commitment }: Closing, htlc: HtlcOutput['htlc']): boolean {
     const payment = this.#world.payments.of(htlc);
     if (commitment.isOutgoing(htlc)) return payment?.answer?.answer === 'fulfill';
-    return payment?.kind === 'receive' || payment?.outgoing?.removal === 'fulfilled';
+    return payment?.kind === 'receive' || payment?.kind === 'circle' || payment?.outgoing?.removal === 'fulfilled';
   }
 
   /** The neighbour leaves its junk alone, since nobody can take that from it. */

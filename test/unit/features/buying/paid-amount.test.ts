@@ -141,5 +141,5 @@ it('names no missing amount if a failed refund had enough liquidity', async () =
   const { invoice, paymentHash } = await shop.invoice({ amountMsat: 5_000_000n });
   await alice.pay({ invoice });
   const { failure } = await shop.refund({ paymentHash, invoice: (await unreachable.invoice({})).invoice });
-  expect(failure).toMatchObject({ code: 'insufficient_balance', message: expect.not.stringContaining('To refund') });
+  expect(failure).toMatchObject({ code: 'no_route', message: expect.not.stringContaining('To refund') });
 }, 60_000);

@@ -83,7 +83,9 @@ export class NeighbourLosses {
     ];
     const what = `of a ${kind} (payment ${number}): ${fates.join(', and ')}`;
     if (came === 'miner' || went === 'miner') return { what, amountSat, row: 'dust' };
-    const indexes = [incoming, outgoing].flatMap((leg) => (leg && holdings.rowOf(leg.peer)?.channelIndex) ?? []);
+    // The victim is the payee of a circular payment, so the rules for forwards do not protect it.
+    const legs = kind === 'circle' ? [incoming] : [incoming, outgoing];
+    const indexes = legs.flatMap((leg) => (leg && holdings.rowOf(leg.peer)?.channelIndex) ?? []);
     return { what, ...lostHtlc(this.#evidence, hexOf(payment.hash), amountSat, indexes) };
   }
 

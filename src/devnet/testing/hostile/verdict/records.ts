@@ -70,6 +70,9 @@ export function recordFaults(evidence: Evidence): string[] {
       event.type === 'invoice.paid' || event.type === 'invoice.transferred' ? event.data.paymentHash : [],
     ),
   );
+  const transferred = new Set(
+    events.flatMap(({ type, data }) => (type === 'payment.transferred' ? data.paymentHash : [])),
+  );
   const told = new Set(events.flatMap(({ data }) => ('paymentHash' in data ? data.paymentHash : [])));
   const untold = [
     ...lightning.flatMap(({ kind, reference }) =>
@@ -96,6 +99,11 @@ export function recordFaults(evidence: Evidence): string[] {
     ...evidence.payments.flatMap(({ amp, incoming, number }) =>
       amp?.isUnpayable === true && incoming?.removal === 'fulfilled'
         ? `${owner.name} has settled payment ${number}, which belongs to a flawed AMP set`
+        : [],
+    ),
+    ...evidence.payments.flatMap(({ circle, hash, number }) =>
+      circle?.via !== circle?.back && transferred.has(hexOf(hash))
+        ? `${owner.name} reports payment ${number} as a transfer, but it has returned over the wrong channel`
         : [],
     ),
     ...paidTwice.map(([label]) => `${owner.name} was paid twice for its ${label}`),
