@@ -27,16 +27,18 @@ export function safeEncode<Type extends z.ZodType>(schema: Type, value: unknown)
 
 /** These types are the same in both directions. */
 const PLAIN = new Set(['string', 'number', 'bigint', 'boolean', 'enum', 'literal', 'never']);
+/** A list has the same length as JSON and as values. */
+const LENGTH_CHECKS = new Set(['min_length', 'max_length']);
 
 /**
  * Returns a schema that decodes as the given one encodes, since zod compiles only decoding. Returns undefined where that
- * is not certain: for a schema that contains itself, a rare type, or a check of a whole object or list, which would see
- * JSON in place of values.
+ * is not certain: for a schema that contains itself, a rare type, or a check of the contents of an object or list, which
+ * would see JSON in place of values.
  */
 export function mirrorOf(schema: Schema, outer: readonly Schema[] = []): Schema | undefined {
   const { type, checks = [] } = schema._zod.def;
   if (PLAIN.has(type)) return schema;
-  if (checks.length > 0 || outer.includes(schema)) return undefined;
+  if (checks.some(({ _zod }) => !LENGTH_CHECKS.has(_zod.def.check)) || outer.includes(schema)) return undefined;
   const inner = (part: Schema): Schema | undefined => mirrorOf(part, [...outer, schema]);
   const isPlain = (part: Schema | undefined): boolean => part === undefined || PLAIN.has(part._zod.def.type);
   if (schema instanceof z.ZodCodec)
@@ -47,7 +49,7 @@ export function mirrorOf(schema: Schema, outer: readonly Schema[] = []): Schema 
   }
   if (schema instanceof z.ZodArray) {
     const element = inner(schema.element);
-    return element && z.array(element);
+    return element && schema.clone({ ...schema.def, element });
   }
   if (!(schema instanceof z.ZodObject) || !isPlain(schema.def.catchall)) return undefined;
   const fields = Object.entries<Schema>(schema.shape).map(([name, field]) => [name, inner(field)] as const);

@@ -143,6 +143,17 @@ const known: readonly {
       'speeds it up',
   },
   {
+    code: /^(insufficient_funds|open_failed|splice_refused)$/,
+    message: /the chosen UTXOs have/,
+    kind: 'refused',
+    hint: 'choose more UTXOs with --utxo, or a smaller amount; `runnel utxos` lists them',
+  },
+  {
+    code: /^circle_invalid$/,
+    message: /can receive at most/,
+    hint: "move less, or into a channel with more balance on the peer's side; `runnel channels` shows it as RECEIVABLE",
+  },
+  {
     code: /^insufficient_funds$/,
     kind: 'refused',
     hint: '`runnel balance` shows the wallet balance; deposit more to an address from `runnel newaddress`',
@@ -362,6 +373,7 @@ const known: readonly {
   { code: /^backup_of_another_network$/, hint: 'choose the network of the backup with --network' },
   {
     code: /^invalid_policy$/,
+    message: /ppm/,
     kind: 'invalid',
     hint: 'set both --min-ppm and --max-ppm, with --min-ppm as the lower fee',
   },

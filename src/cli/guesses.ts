@@ -58,6 +58,10 @@ const ADVICE: readonly (readonly [guess: RegExp, advice: readonly string[]])[] =
   [/^(start|run)$/, ['`runnel daemon` runs your node', '`runnel cluster` starts a test network']],
   [/^(history|activity)$/, ['`runnel payments`, `runnel invoices` and `runnel transactions` show what was paid']],
   [/^(settings|config)$/, ['`runneld --help` lists the settings']],
+  [
+    /^(feereport|updatechanpolicy|setchannel)$/,
+    ['`runnel setpolicy` lists the forwarding fees, and changes them with options such as --ppm'],
+  ],
   [/^version$/, ['`runnel --version` shows the version']],
 ];
 

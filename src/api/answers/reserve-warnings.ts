@@ -22,10 +22,15 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
   const inFlightSat = reserve.inFlightSat();
   const risk =
     inFlightSat === 0n ? '' : `, and a peer that force closes could steal HTLCs of ${formatSat(inFlightSat)}`;
+  const { unconfirmedSat } = wallet.balance();
+  const pending =
+    after.availableSat + unconfirmedSat < after.neededSat
+      ? ''
+      : `. Unconfirmed funds of ${formatSat(unconfirmedSat)}, such as change, restore the reserve when they confirm`;
   return {
     reserveWarning:
       `this spends the fee reserve: ${shortage}. Until more funds are confirmed, the node accepts at most ` +
-      `${formatSat(reserve.maxUnbackedSat)} at a time${risk}`,
+      `${formatSat(reserve.maxUnbackedSat)} at a time${risk}${pending}`,
   };
 }
 

@@ -289,6 +289,10 @@ export const channelSummary = z
       .array(z.string())
       .optional()
       .meta({ description: "The codes of the channel's alarms; only `channels` sets this" }),
+    forwarding: z
+      .enum(['off'])
+      .optional()
+      .meta({ description: 'Present if the owner has switched forwarding off; only `channels` sets this' }),
     numHtlcs: count,
     splice: pendingSplice.optional(),
     error: z.string().optional().meta({ description: 'Why the channel failed or is frozen' }),

@@ -302,8 +302,8 @@ export const channelsMethods = {
   setpolicy: method({
     summary: 'Set the fees and limits for forwarding payments through our channels',
     description:
-      'Updates one channel, or all existing channels if you name none. Omitted options keep their values. New ' +
-      'channels start with the [policy] table of runneld.toml.\n\n' +
+      'Updates one channel, or all existing channels if you name none. Omitted options keep their values, so ' +
+      'without options the command only lists the policies. New channels start with the [policy] table of runneld.toml.\n\n' +
       'With --follow-balance, the proportional fee rises from --min-ppm to --max-ppm as our local balance falls. ' +
       '--ppm sets a fixed fee again. In the API, `followBalance: false` without a new fee keeps the current fee.\n\n' +
       'The HTLC limits and --forwarding apply to forwards that leave over the channel, and not to our own payments.',

@@ -135,8 +135,8 @@ export const coreCommands = [
       },
       balance: { text: renderBalance, brief: briefBalance },
       utxos: { text: renderUtxos },
-      freezeutxo: { text: renderFrozen },
-      unfreezeutxo: { text: renderFrozen },
+      freezeutxo: { text: renderFrozen('Frozen') },
+      unfreezeutxo: { text: renderFrozen('Unfrozen') },
       transactions: { text: renderTransactions, options: { csv } },
       withdraw: {
         text: renderWithdrawal,

@@ -57,6 +57,13 @@ export const payhash: CommandOf<'payhash'> = {
   ...paying,
   answer: ({ client, progress, input }) =>
     followPayment(client, progress, input.paymentHash, () => client.payhash(input)),
+  after(payment, call) {
+    const { status, failure } = payment;
+    const isRefused = status === 'failed' && failure?.code === 'incorrect_or_unknown_payment_details';
+    if (!isRefused || call.input.paymentSecret !== undefined) return checkPayment(payment, call);
+    const hint = 'most payees demand the payment secret of their invoice: add --secret';
+    throw new NotDoneError(exitStatus.failed, failure.code, 'the payee refused the payment', hint);
+  },
 };
 
 export const sendroute: CommandOf<'sendroute'> = {

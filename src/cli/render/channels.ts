@@ -76,6 +76,7 @@ function stateOf(channel: Output<'channels'>['channels'][number]): string {
   if (splice !== undefined && closing === undefined && error === undefined) return `${state} (${spliceNote(splice)})`;
   if (channel.state === 'confirming' && channel.dualFunding !== undefined && error === undefined)
     return `${state} (dual-funded)`;
+  if (channel.forwarding === 'off' && closing === undefined && error === undefined) return `${state} (forwarding off)`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
   if (confirmations >= confirmationsNeeded) return channelStateText(channel.state, kind);
@@ -139,6 +140,7 @@ export function briefChannel(channel: Channel): string {
     channel: channel.shortChannelId ?? channel.channelId,
     ...(!isOnChain && {
       connection: connectionOf(channel),
+      forwarding: channel.policies.local.forwarding === 'off' ? 'off' : undefined,
       capacity: formatSat(channel.capacitySat),
       local: `${formatMsat(channel.localMsat)} (${formatMsat(channel.spendableMsat)} spendable)`,
       remote: `${formatMsat(channel.remoteMsat)} (${formatMsat(channel.receivableMsat)} receivable)`,
@@ -223,8 +225,8 @@ export function renderChannel(channel: Channel): string {
         ['follows the balance', renderFollowing(policies.local) ?? 'no', undefined],
         ['cltv_expiry_delta', policies.local.cltvExpiryDelta, policies.remote?.cltvExpiryDelta],
         ['inbound fee', renderInboundFee(policies.local), renderInboundFee(policies.remote)],
-        ['smallest forward', formatMsat(policies.local.htlcMinimumMsat), msatCell(policies.remote?.htlcMinimumMsat)],
-        ['largest forward', formatMsat(policies.local.htlcMaximumMsat), msatCell(policies.remote?.htlcMaximumMsat)],
+        ['min forwarded HTLC', formatMsat(policies.local.htlcMinimumMsat), msatCell(policies.remote?.htlcMinimumMsat)],
+        ['max forwarded HTLC', formatMsat(policies.local.htlcMaximumMsat), msatCell(policies.remote?.htlcMaximumMsat)],
         ['forwarding', policies.local.forwarding, undefined],
         ['disabled', policies.local.disabled, policies.remote?.disabled],
       ]),
@@ -245,7 +247,7 @@ export function renderFollowing({ followsBalance }: Channel['policies']['local']
   if (followsBalance === undefined) return undefined;
   const { minPpm, maxPpm, step, numSteps, wantedStep, nextChangeAt } = followsBalance;
   const next = wantedStep === undefined ? '' : `, to ${wantedStep} at ${time(nextChangeAt)}`;
-  return `${minPpm} to ${maxPpm} ppm, step ${step} of ${numSteps}${next}`;
+  return `${minPpm} to ${maxPpm} ppm, tier ${step} of ${numSteps}${next}`;
 }
 
 const sides = (rows: readonly (readonly Cell[])[]): string => table(['', 'LOCAL', 'REMOTE'], rows, '');

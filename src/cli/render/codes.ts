@@ -1,4 +1,6 @@
 /** Renders what invoices, offers and payer proofs say. */
+import { bytesOf } from '../../../protocols/hex.ts';
+import { requiresFeature } from '../../../protocols/wire/features.ts';
 import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice, priceOfMinorUnits } from '../../common/currencies.ts';
@@ -8,10 +10,12 @@ import { anyOr } from './payments.ts';
 export const renderCode = (decoded: Decoded): string =>
   'routeHints' in decoded ? renderBolt11(decoded) : renderBolt12(decoded);
 
+const hopText = (hop: DecodedInvoice['routeHints'][number][number]): string =>
+  `${hop.nodeId} over ${hop.shortChannelId} (${formatMsat(hop.feeBaseMsat)} + ${hop.feeProportionalMillionths} ppm, ` +
+  `CLTV delta ${hop.cltvExpiryDelta})`;
+
 function renderBolt11(decoded: DecodedInvoice): string {
-  const hints = decoded.routeHints.map((hops) =>
-    hops.map((hop) => `${hop.nodeId} over ${hop.shortChannelId}`).join(', then '),
-  );
+  const hints = decoded.routeHints.map((hops) => hops.map(hopText).join(', then '));
   return list({
     payee: decoded.blindedPaths === undefined ? decoded.payee : 'hidden behind blinded paths',
     amount: anyOr(decoded.amountMsat),
@@ -24,6 +28,7 @@ function renderBolt11(decoded: DecodedInvoice): string {
     'final CLTV delta': decoded.minFinalCltvExpiryDelta,
     'payment secret': decoded.paymentSecret,
     features: decoded.features,
+    AMP: requiresFeature(bytesOf(decoded.features), 'amp') ? 'required: pay it with --amp' : undefined,
     'fallback addresses': decoded.fallbackAddresses.join(' '),
     ...Object.fromEntries(hints.map((hint, index) => [`route hint ${index + 1}`, hint])),
     'blinded paths': decoded.blindedPaths?.map(renderPath),

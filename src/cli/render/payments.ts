@@ -72,7 +72,7 @@ function invoiceFacts(invoice: Output<'settleinvoice'>): Parameters<typeof list>
       invoice.hold && (invoice.status === 'open' || invoice.status === 'accepted')
         ? 'the node holds the payment until you settle or cancel the invoice'
         : undefined,
-    AMP: invoice.amp && 'any number of payers can pay it until it expires',
+    AMP: invoice.amp && invoice.status === 'open' && 'any number of payers can pay it until it expires',
     blind: invoice.blind && hidingText(invoice),
     temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
     paid: invoice.liquidityFeeMsat ? msatCell(paidMsatOf(invoice)) : undefined,
@@ -123,6 +123,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
   const hasRequests = invoices.some(({ offerId }) => offerId !== undefined);
   const hasFees = invoices.some(({ liquidityFeeMsat }) => liquidityFeeMsat !== undefined);
   const hasRefunds = invoices.some(({ refundedMsat = 0n }) => refundedMsat > 0n);
+  const hasSets = invoices[0]?.amp === true && invoices.slice(1).every(({ ampInvoice }) => ampInvoice !== undefined);
   const hasPrices = invoices.some(({ price }) => price !== undefined);
   const rows = invoices.map((invoice) => [
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
@@ -144,12 +145,14 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
       : []),
     ...(hasFees ? [msatCell(paidMsatOf(invoice)), msatCell(invoice.liquidityFeeMsat)] : []),
     ...(hasRefunds ? [msatCell(invoice.refundedMsat)] : []),
+    ...(hasSets ? [invoice.setId] : []),
   ]);
   const titles = ['PAYMENT HASH', 'STATUS', 'AMOUNT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   if (hasFees) titles.push('PAID', 'CHANNEL PRICE');
   if (hasRefunds) titles.push('REFUNDED');
+  if (hasSets) titles.push('SET ID');
   const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');
   const [only] = invoices.length === 1 ? invoices : [];
   return withTotal([lines, ...(only === undefined ? [] : detailsOf(only))].join('\n\n'), rows.length, total);
@@ -219,6 +222,7 @@ function briefFacts(payment: Payment, aliases: Aliases | undefined) {
   return {
     ...resultFacts(payment),
     route: routes,
+    moved: payment.transfer === true ? parts.slice(0, MAX_ROUTES).map(endsText) : undefined,
     attempts: numFailed === 0 ? undefined : `${numFailed} of ${payment.attempts.length} failed; see \`${command}\``,
     description: payment.description,
     label: payment.label,
@@ -228,6 +232,9 @@ function briefFacts(payment: Payment, aliases: Aliases | undefined) {
     ...successFacts(payment),
   };
 }
+
+const endsText = ({ hops }: Payment['attempts'][number]['route']): string =>
+  `from channel ${hops[0]?.shortChannelId} to channel ${hops.at(-1)?.shortChannelId}`;
 
 export function routeText({ hops, blindedPath }: Payment['attempts'][number]['route'], aliases?: Aliases): string {
   const names = hops.map(({ nodeId }) => nodeName(nodeId, aliases?.get(nodeId)));

@@ -54,8 +54,10 @@ function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['on
   ];
 }
 
-export const renderFrozen = ({ frozenSat }: Output<'freezeutxo'>): string =>
-  frozenSat === 0n ? 'No UTXO is frozen.' : `Frozen in all: ${formatSat(frozenSat)}`;
+export const renderFrozen =
+  (result: 'Frozen' | 'Unfrozen') =>
+  ({ frozenSat }: Output<'freezeutxo'>): string =>
+    `${result}. The wallet now has ${formatSat(frozenSat)} in frozen UTXOs.`;
 
 export function renderUtxos({ utxos }: Output<'utxos'>): string {
   return table(

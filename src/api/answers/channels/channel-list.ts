@@ -32,8 +32,13 @@ export function listChannels(node: ApiNode, input: Input<'channels'>): Output<'c
   const here = hereOf(node);
   return {
     channels: listed.slice(offset, offset + (limit ?? Infinity)).map((shown) => {
-      const [summary, codes] = [summaryOf(node, shown, here), alarms.get(shown.snapshot.data.channelIndex)];
-      return codes === undefined ? summary : { ...summary, alarms: [...codes] };
+      const codes = alarms.get(shown.snapshot.data.channelIndex);
+      const isSwitchedOff = shown.live !== undefined && node.policies.of(shown.live.index).isSwitchedOff === true;
+      return {
+        ...summaryOf(node, shown, here),
+        ...(codes && { alarms: [...codes] }),
+        ...(isSwitchedOff && { forwarding: 'off' as const }),
+      };
     }),
     ...((limit ?? input.offset ?? attention ?? input.search) !== undefined && {
       total: listed.length,

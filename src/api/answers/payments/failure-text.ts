@@ -17,7 +17,7 @@ const OF_CHANNEL: Readonly<Record<string, ChannelText>> = {
   fee_insufficient: (from) => `${from} wants a higher fee than this node knows from gossip`,
   incorrect_cltv_expiry: (from) => `${from} requires a larger CLTV delta than it announced`,
   expiry_too_soon: () => 'the payment would expire too soon',
-  channel_disabled: (_, to) => `${to} is offline`,
+  channel_disabled: (_, to) => `${to} is offline, or forwarding over their channel is switched off`,
 };
 
 /** The texts for failures of a node itself. Each follows the node's name. */

@@ -3,7 +3,7 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { parseScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
-import { shortChannelIdIn } from '../../../common/input/short-channel-id.ts';
+import { scidIn } from '../../../common/input/short-channel-id.ts';
 import { HOP_FORM, MAX_HINT_HOPS, MAX_HINTS } from '../../contract/invoices.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { invalidRequest } from '../../errors.ts';
@@ -55,7 +55,7 @@ function readHop(text: string): RouteHint {
 
 function scidOf(text: string): bigint {
   try {
-    return parseScid(shortChannelIdIn(text) ?? text);
+    return scidIn(text) ?? parseScid(text);
   } catch {
     throw invalid(`expected a short channel id such as 103x1x0, got "${text}"`);
   }

@@ -1,8 +1,8 @@
 /** Finds the channels and nodes that a caller's constraints on a route name. */
 import { answersTo, inboundIdOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
-import { formatScid, parseScid } from '../../../../protocols/gossip/short-channel-id.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { shortChannelIdIn } from '../../../common/input/short-channel-id.ts';
+import { scidIn } from '../../../common/input/short-channel-id.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { routeInvalid } from '../../../lightning/payments/sending/given-routes.ts';
 import type { Steering, ViaHop } from '../../../lightning/routing/route-request.ts';
@@ -98,10 +98,3 @@ const ownChannel = ({ channels }: ApiNode, id: bigint | undefined): LiveChannel 
   id === undefined
     ? undefined
     : channels.withId(id).find(({ data }) => answersTo(data, id) || data.shortChannelId === id);
-
-/** lnd writes a short channel id as one number, which has at least 13 digits from block 1 on. */
-function scidIn(ref: string): bigint | undefined {
-  if (/^[1-9][0-9]{12,19}$/.test(ref)) return BigInt(ref) < 2n ** 64n ? BigInt(ref) : undefined;
-  const text = shortChannelIdIn(ref);
-  return text === undefined ? undefined : parseScid(text);
-}

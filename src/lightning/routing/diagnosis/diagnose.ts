@@ -187,6 +187,8 @@ function ofNetwork(trials: Trials, all: readonly Obstacle[], reason: NoRouteReas
         cause: "no path to the payee is known, since this node's graph has no channels",
         advice: either('connect to a peer that has the graph', direct),
       };
+    if (request.steering?.via !== undefined)
+      return { cause: 'two successive nodes have no known channel', advice: 'Name every node of the route' };
     if (blocked === undefined)
       return { cause: 'no known path connects this node with the payee', advice: either(direct) };
     return request.invoiced === true
@@ -262,9 +264,9 @@ function blockedText({ constraint, shortChannelId, isOurs, isPayees, minMsat, ma
 const smallerAmount = (obstacle: Obstacle, { trials, needed }: Evidence): Msat | undefined =>
   trials.largestAmount(needed.filter((each) => each !== obstacle && each !== 'funds'));
 
-/** A blinded path hides the payee, and the payee of a rebalancing is this node. */
-const canOpenTo = ({ blindedPaths, circular }: RouteRequest): boolean =>
-  blindedPaths === undefined && circular !== true;
+/** A blinded path hides the payee, the payee of a rebalance is this node, and a given route would not use the channel. */
+const canOpenTo = ({ blindedPaths, circular, steering }: RouteRequest): boolean =>
+  blindedPaths === undefined && circular !== true && steering?.via === undefined;
 
 const sentOver = ({ shortChannelId }: ChannelStanding, { parts }: FoundParts): Msat =>
   sumOf(parts.map(({ route }) => (route.hops[0]?.shortChannelId === shortChannelId ? route.totalAmountMsat : 0n)));

@@ -67,13 +67,16 @@ export class Trials {
 
   /** Lists the obstacles that exist at all. */
   obstacles(): Obstacle[] {
+    const { steering, circular } = this.request;
+    // A given route has one part. Its caller wants to know what is wrong with that route, and not that others exist.
+    const isGiven = steering?.via !== undefined;
     return OBSTACLES.filter((obstacle) => {
       if (obstacle === 'fee' || obstacle === 'funds') return true;
-      if (obstacle === 'steering') return this.request.steering !== undefined && this.request.circular !== true;
+      if (obstacle === 'steering') return steering !== undefined && circular !== true && !isGiven;
       if (obstacle === 'cltv') return (this.request.maxTotalCltvDelta ?? MAX_HTLC_CLTV) < MAX_HTLC_CLTV;
       // A rebalance has a fixed number of parts, and a circular payment lists the channels that it may use.
-      if (this.request.circular === true && (obstacle === 'parts' || obstacle === 'pending')) return false;
-      if (obstacle === 'parts') return this.maxParts < MAX_PARTS;
+      if (circular === true && (obstacle === 'parts' || obstacle === 'pending')) return false;
+      if (obstacle === 'parts') return this.maxParts < MAX_PARTS && !isGiven;
       if (obstacle === 'in_flight') return this.channels.some((each) => idleMsatOf(each) > each.spendableMsat);
       return this.channels.some(({ state }) => state === obstacle);
     });

@@ -245,7 +245,7 @@ function Side({ title, capacityMsat, limits, policy }: SideProps) {
           ),
           'Balance-based fee':
             following &&
-            `${following.minPpm} to ${following.maxPpm} ppm, step ${following.step} of ${following.numSteps}`,
+            `${following.minPpm} to ${following.maxPpm} ppm, tier ${following.step} of ${following.numSteps}`,
           'Inbound fee': policy?.inboundFeeBaseMsat && (
             <>
               <Sat msat={BigInt(policy.inboundFeeBaseMsat)} />, {policy.inboundFeeProportionalMillionths} ppm

@@ -13,7 +13,10 @@ const said = (code: string, nodeId: string): PaymentFailure => ({ code, nodeId, 
 
 describe('the reason of a failed payment', () => {
   it.each([
-    [said('channel_disabled', 'bob'), 'bob could not forward the payment to carol: carol is offline'],
+    [
+      said('channel_disabled', 'bob'),
+      'bob could not forward the payment to carol: carol is offline, or forwarding over their channel is switched off',
+    ],
     [
       said('unknown_next_peer', 'bob'),
       'bob could not forward the payment to carol: carol is offline, or their channel is closed',
@@ -37,7 +40,8 @@ describe('the reason of a failed payment', () => {
   });
 
   it('is that of the last attempt, and then says why there was no other', () => {
-    const cause = 'bob could not forward the payment to carol: carol is offline';
+    const cause =
+      'bob could not forward the payment to carol: carol is offline, or forwarding over their channel is switched off';
     const last = attempt(said('channel_disabled', 'bob'));
     const end = (code: string): PaymentFailure => ({ code, message: 'No route. Of 7 channel directions: 7 disabled.' });
     const advice = 'Try again when carol is online';
