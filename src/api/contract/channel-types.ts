@@ -16,20 +16,18 @@ import {
   paymentHash,
   sat,
   shortChannelId,
-  signedMsat,
   signedSat,
   stateValue,
   txid,
   u16,
-  u32,
   u64,
   unixMs,
-  unixSeconds,
 } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { channelState, connectionState } from './channel-state.ts';
 import { closingNode, why } from './closing-types.ts';
 import { dualFunding, fundingAttempt, pendingChannel, pendingClosing } from './pending-types.ts';
+import { localPolicy, policy } from './policies.ts';
 
 // Describes a channel's pending splice, and the funding outputs that earlier splices have spent.
 
@@ -164,64 +162,6 @@ export const commitments = z.object({
   local: commitment.meta({ description: 'Our commitment transaction: a force close broadcasts it' }),
   remote: commitment.meta({ description: "The peer's commitment transaction that we signed last" }),
 });
-
-export const policy = z
-  .object({
-    feeBaseMsat: msat,
-    feeProportionalMillionths: u32,
-    cltvExpiryDelta: u16,
-    htlcMinimumMsat: limitMsat,
-    htlcMaximumMsat: limitMsat,
-    disabled: z.boolean(),
-    inboundFeeBaseMsat: signedMsat
-      .optional()
-      .meta({ description: 'Added to the fee of forwards that arrive over the channel; negative for a discount' }),
-    inboundFeeProportionalMillionths: z.int().optional().meta({ description: 'The same, in millionths' }),
-  })
-  .meta({
-    id: 'Policy',
-    description: 'Forwarding policy that one side of the channel announces in its channel_update (BOLT 7)',
-  });
-
-const followsBalance = z
-  .object({
-    minPpm: u32,
-    maxPpm: u32,
-    step: count.meta({
-      description:
-        'Current fee tier, from 1 to `numSteps`. Tier 1 is the cheapest, and applies when nearly all of the balance ' +
-        'is local',
-    }),
-    numSteps: count,
-    wantedStep: count.optional().meta({
-      description: 'Fee tier that matches the current balance; present while the rate limit delays the change',
-    }),
-    ...withIso({
-      nextChangeAt: unixSeconds
-        .optional()
-        .meta({ description: 'Unix time in seconds when the fee changes to `wantedStep`' }),
-    }),
-  })
-  .meta({
-    id: 'FollowsBalance',
-    description:
-      'A proportional fee that follows the balance in tiers: the lower our local balance, the higher the fee',
-  });
-
-export const localPolicy = policy
-  .extend({
-    followsBalance: followsBalance.optional().meta({ description: 'Absent if the fee is fixed' }),
-    forwarding: z.enum(['on', 'off']).optional().meta({ description: '`off` if the owner has switched it off' }),
-    ...withIso({
-      nextUpdateAt: unixSeconds.optional().meta({
-        description: 'Unix time in seconds when this policy is announced; present while the rate limit delays that',
-      }),
-    }),
-  })
-  .meta({
-    id: 'LocalPolicy',
-    description: 'Our forwarding policy for the channel, as in our channel_update (BOLT 7)',
-  });
 
 export const channelSummary = z
   .object({

@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { hex, nodeId, nodeRef, sat, shortChannelId, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
-import { policy } from './channel-types.ts';
 import { ALICE, BOB, SCID } from './examples.ts';
 import { skippedRows } from './lists.ts';
+import { policy } from './policies.ts';
 
 const announcedPolicy = policy.extend(withIso({ updatedAt: unixSeconds })).meta({ id: 'AnnouncedPolicy' });
 
