@@ -239,7 +239,9 @@ describeInBrowser('an owner at the dashboard', () => {
     ] as const) {
       await visitor.goTo(`#/${view}`);
       await visitor.sees(text);
-      expect(await visitor.page.locator('main button:not(.id), [role=alert]').allTextContents(), view).toEqual([]);
+      const buttons = await visitor.page.locator('main button:not(.id), [role=alert]').allTextContents();
+      // The list of UTXOs only reads.
+      expect(buttons, view).toEqual(view === 'wallet' ? ['UTXOs'] : []);
     }
   });
 });

@@ -5,7 +5,7 @@ export const alarmAdvice = {
     'deposit funds to an address from `runnel newaddress`, preferably as several UTXOs, or unfreeze any frozen UTXOs',
   /** The wallet has too few confirmed UTXOs to pay the fee of a sweep or a fee bump. */
   no_fee_coins:
-    'deposit funds to an address from `runnel newaddress`: once they confirm, the node builds the transaction automatically; unfreezing any frozen UTXOs helps at once',
+    'deposit funds to an address from `runnel newaddress`: once they confirm, the node builds the transaction automatically; or unfreeze any frozen UTXOs, which the node uses from the next block on',
   /** Confirming a transaction before its deadline would cost more than the transaction is worth. */
   fee_budget_exceeded:
     'no action is needed: the node waits for lower feerates; `runnel pending` shows the amounts and the deadlines',

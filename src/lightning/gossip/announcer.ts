@@ -66,6 +66,8 @@ interface Entry {
   toldTheWorld: boolean;
   /** The time in the last update, in seconds since 1970. */
   timestamp: number;
+  /** When this run sent its first update, in seconds since 1970. */
+  firstTimestamp?: number;
   /** The latest time in any of our updates. It is later than `timestamp` if the clock was set back since. */
   latestTimestamp: number;
   /**
@@ -296,7 +298,9 @@ export class Announcer {
       { ...policy, chainHash, shortChannelId: channel.shortChannelId, direction, dontForward: !channel.announced },
       sign,
     ).raw;
-    const isFirstToPeer = !channel.announced && entry.timestamp === 0;
+    entry.firstTimestamp ??= this.#nowSeconds();
+    // The peer may drop early updates: our earlier run may have dated its last one ahead, or the peer is not ready yet.
+    const isEarly = (this.#nowSeconds() - entry.firstTimestamp) * 1_000 < this.#times.repeatFirstMs;
     const latestTimestamp = Math.max(entry.latestTimestamp, policy.timestamp);
     entry.pace.charge(this.#cost(entry));
     Object.assign(entry, {
@@ -310,7 +314,7 @@ export class Announcer {
     if (channel.announced) publish(message);
     else sendToPeer(channel.peer, message);
     if (this.#channels.get(channel.shortChannelId) !== entry) return;
-    if (isFirstToPeer) this.#later(entry, this.#times.repeatFirstMs);
+    if (!channel.announced && isEarly) this.#later(entry, this.#times.repeatFirstMs);
     else this.#recheck(entry);
   }
 

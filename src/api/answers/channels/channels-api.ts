@@ -1,4 +1,5 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { isBeforeClose } from '../../../../machines/channel/lifecycle.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { requireHtlcLimits } from '../../../lightning/policies/htlc-limits.ts';
@@ -70,7 +71,7 @@ export function channelsApi(node: ApiNode): Methods {
           const now = node.policies.of(index);
           const planned = policyChanges(now, choice);
           const name = data.shortChannelId === undefined ? hexOf(channelIdOf(data)) : formatScid(data.shortChannelId);
-          requireHtlcLimits(data, name, now, planned);
+          if (ref !== undefined || isBeforeClose(channel.lifecycle)) requireHtlcLimits(data, name, now, planned);
           return { channel, changes: planned };
         });
         for (const each of plan) node.balanceFees.choose(each.channel, each.changes);

@@ -7,6 +7,7 @@ import type { PaymentEvent, PaymentFailure, PaymentPart } from '../../../../mach
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../../routing/liquidity/interpret-outcome.ts';
+import type { RouteRequest } from '../../routing/route-request.ts';
 import { hashKey } from '../storage/invoice-store.ts';
 import type { PartSecrets } from '../storage/payment-store.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
@@ -32,6 +33,8 @@ export class PartSender {
   readonly #live: LivePayments;
   readonly #busy: BusyHops;
   readonly #send: (payment: LivePayment, event: PaymentEvent) => void;
+  /** The overrides that each part was planned with. Another part's failure may add more while it is in flight. */
+  readonly #overrides = new WeakMap<PaymentPart['route'], RouteRequest['policyOverrides']>();
 
   constructor(
     options: PaymentSenderOptions,
@@ -100,7 +103,8 @@ export class PartSender {
     if (found === undefined) return false;
     const { payment, part } = found;
     const { search } = payment;
-    const report = readPartFailure(part.route, sharedSecretsOf(found), removal, search.request.policyOverrides ?? []);
+    const overrides = this.#overrides.get(part.route) ?? search.request.policyOverrides ?? [];
+    const report = readPartFailure(part.route, sharedSecretsOf(found), removal, overrides);
     if (!isWrongReturn(search, report.outcome)) this.#failed(found, report);
     else {
       const exclude = exclusionsAfterWrongReturn(found, this.#options.directory);
@@ -145,6 +149,7 @@ export class PartSender {
       if (amp !== undefined) payment.search = { ...payment.search, amp: withShare(amp, data, part, randomBytes) };
       const { packet, pathKey, paymentHash, ...secrets } = makePartOnion(part, payment.search, data, randomBytes);
       payment.partSecrets.set(part.number, { channelIndex, ...secrets });
+      this.#overrides.set(part.route, payment.search.request.policyOverrides ?? []);
       this.#busy.sent(payment, part);
       const reference = referenceOf(payment, part);
       currentTurn.offerHtlc(channelIndex, {

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { hasClosingTransaction, hasEnded } from '../../../../../machines/channel/lifecycle.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
@@ -102,6 +103,7 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   }, [part, at, hasSummary]);
   // The chart waits for its sentence, so that both change together.
   const present = useHeldBack(detail, moment === undefined || moment.sequence === told);
+  const peerName = nameOr(detail.alias, detail.nodeId);
   const shown = isPast ? shownThen(moment) : shownNow(present);
   return (
     <div class={`stack channel-page ${isPast ? 'past' : ''}`}>
@@ -125,7 +127,14 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
         {!isPast && detail.pending !== undefined && <PendingDualFunding pending={detail.pending} />}
         {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
       </History>
-      <Terms detail={detail} shown={shown} />
+      <Terms detail={detail} shown={shown}>
+        {!isPast && shown.state === 'normal' && (
+          <div class="buttons">
+            <SetPolicy client={client} channel={detail} peerName={peerName} />
+            <Rebalance client={client} channel={detail} peerName={peerName} />
+          </div>
+        )}
+      </Terms>
       {detail.formerFundings !== undefined && <FormerFundings outputs={detail.formerFundings} />}
     </div>
   );
@@ -163,8 +172,6 @@ function Head(props: {
               <SpliceOut client={client} channel={detail} peerName={peerName} />
             </>
           )}
-          {state === 'normal' && <Rebalance client={client} channel={detail} peerName={peerName} />}
-          {state === 'normal' && <SetPolicy client={client} channel={detail} peerName={peerName} />}
           {state === 'normal' && <CloseChannel client={client} channelId={channelId} peerName={peerName} />}
           <ForceClose client={client} channelId={channelId} peerName={peerName} />
         </div>
@@ -175,7 +182,15 @@ function Head(props: {
 
 // Shows the terms that both sides agreed on when the channel was opened, and their fees for forwarding.
 
-function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Shown }) {
+function Terms({
+  detail,
+  shown,
+  children,
+}: {
+  readonly detail: Detail;
+  readonly shown: Shown;
+  readonly children: ComponentChildren;
+}) {
   const { limits, policies, nodeId, fundingOutpoint, minimumDepth, opener, announced } = detail;
   const { fundingConfirmations, feeratePerKw } = shown;
   const capacityMsat = satToMsat(detail.capacitySat);
@@ -212,6 +227,7 @@ function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Sho
             />
           )}
         </div>
+        {children}
       </div>
     </Panel>
   );
