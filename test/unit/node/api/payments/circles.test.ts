@@ -88,6 +88,13 @@ describe('a rebalance between parallel channels', () => {
 });
 
 describe("paying one's own invoice", () => {
+  it('is not possible by a keysend that reveals its preimage', async () => {
+    const { alice, dave } = await diamond();
+    const terms = { amountMsat: 1_000_000n, preimage: '22'.repeat(32) };
+    await alice.invoice(terms);
+    await expect(alice.keysend({ nodeId: dave.nodeId, ...terms })).rejects.toMatchObject({ code: 'preimage_used' });
+  });
+
   it('needs `circular`, and leaves and returns as the caller says', async () => {
     const { alice, carol, routesOf } = await diamond();
     const { invoice, paymentHash } = await alice.invoice({ amountMsat });

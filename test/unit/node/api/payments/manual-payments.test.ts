@@ -72,6 +72,21 @@ describe('sending over a given route', () => {
     expect(routesOf(paid)).toEqual(['bob dave', 'carol dave']);
   });
 
+  it('refuses a further part with another total or secret, or after 100 attempts', { timeout: 90_000 }, async () => {
+    const { alice, dave } = await diamond();
+    const { paymentHash: target, paymentSecret } = await hashOf(dave);
+    const part = { target, paymentSecret, via: ['bob', dave.nodeId], amountMsat: HALF_MSAT, totalMsat: amountMsat };
+    await alice.sendroute({ ...part, timeoutSeconds: 1 });
+    for (const other of [{ totalMsat: 2n * amountMsat }, { paymentSecret: '11'.repeat(32) }])
+      await expect(alice.sendroute({ ...part, ...other })).rejects.toThrow('another payee, total or payment secret');
+
+    const [found] = (await alice.route({ nodeId: 'dave', amountMsat: HALF_MSAT })).routes;
+    const route = { hops: found!.hops.map((hop) => ({ ...hop, amountMsat: HALF_MSAT })) };
+    const withoutFee = () => alice.sendroute({ target, paymentSecret, totalMsat: amountMsat, route });
+    for (let attempt = 1; attempt < 100; attempt++) await withoutFee();
+    await expect(withoutFee()).rejects.toThrow('100 attempts');
+  });
+
   it("pays this node's share of an invoice whose rest another node pays", async () => {
     const { alice, bob, dave } = await diamond();
     const { invoice: target } = await hashOf(dave);
