@@ -104,7 +104,7 @@ export const seeds: Readonly<Record<string, number>> = {
   'channel.funding signing': 1507,
   'channel.funding all': 252,
   forwarding: 1256,
-  payment: 8535,
+  payment: 14057,
   'stream-payer': 252,
   'stream-payee': 252,
   'client-session': 3515,

@@ -39,7 +39,7 @@ it.each([
   ['pay', 'repeat the command as it is'],
   ['refund', 'repeat the command as it is'],
   ['keysend', 'payments` shows'],
-  ['rebalance', 'payments` shows'],
+  ['rebalance', 'payments --transfers` shows'],
   ['withdraw', 'transactions` shows'],
   ['open', 'channels` shows'],
 ] as const)('`%s` does not know what happened after a fault of the node', async (name, hint) => {
