@@ -19,7 +19,7 @@ it('finds a channel by its peer only for those who may read', () => {
   const { node } = world();
   const channel = idOf('alice').slice(0, 12);
   for (const caller of [undefined, holderOf('read')])
-    expect(pageOf(node, { channel }, caller)).toEqual({ channelIndex: expect.any(Number), transfers: false });
+    expect(pageOf(node, { channel }, caller)).toEqual({ channelIndex: expect.any(Number) });
   for (const right of ['pay', 'invoice'] as const) {
     for (const asked of [channel, 'nobody'])
       expect(() => pageOf(node, { channel: asked }, holderOf(right))).toThrow('needs a token with the read permission');
