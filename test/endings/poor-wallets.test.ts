@@ -157,9 +157,12 @@ describe('a forwarder', () => {
     const withdrawal = { address: addressOf(other), amountSat: 500_000n, feeratePerKw: 300 };
     const risk =
       /this spends the fee reserve: the wallet has 0 sat of the 215\u202f060 sat.*could steal HTLCs of 400\u202f000 sat$/;
-    expect((await mesh.outcome(api.estimatefee({ action: 'withdraw', ...withdrawal }))).reserveWarning).toMatch(risk);
+    const estimate = await mesh.outcome(api.estimatefee({ action: 'withdraw', ...withdrawal }));
+    expect(estimate.reserveWarning).toMatch(risk);
     const { txid, reserveWarning } = await mesh.outcome(api.withdraw(withdrawal));
-    expect(reserveWarning).toMatch(risk);
+    expect(reserveWarning).toBe(
+      `${estimate.reserveWarning}. Unconfirmed funds of 1\u202f499\u202f756 sat, such as change, restore the reserve when they confirm`,
+    );
     congest(payer, forwarder);
     await mineCongested(mesh, upstreamExpiry + 10);
     expect(alarms()).not.toContain('money_lost');
