@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { clientOf, runnel, Site, statusOf, until, type Machine } from '../harness/failover/site.ts';
+import { clientOf, PAYMENT_MSAT, runnel, Site, statusOf, until, type Machine } from '../harness/failover/site.ts';
 import { hasPgBouncer, hasPostgres, startPgBouncer } from '../harness/postgres/postgres.ts';
 
 const WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%WITH moved%'";
@@ -84,6 +84,30 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
       await site.start(leader.name);
       expect((await site.leader()).daemon.log).not.toMatch(/log may be stale|restoring/);
     });
+  });
+
+  it('keeps frozen UTXOs, channel policies and AMP invoices on the machine that takes over', async () => {
+    const [before, bob] = [clientOf(await site.leader()), clientOf(site.bob)];
+    const { outpoint } = (await before.utxos()).utxos[0]!;
+    await before.freezeutxo({ utxos: [outpoint] });
+    const policy = { forwarding: 'off', htlcMaximumMsat: 7_000_000n, inboundFeeProportionalMillionths: -5 } as const;
+    await before.setpolicy(policy);
+    const { invoice, paymentHash } = await before.invoice({ amountMsat: PAYMENT_MSAT, amp: true });
+    expect(await bob.pay({ invoice, amp: true })).toMatchObject({ status: 'succeeded' });
+
+    const heir = await site.start('heir');
+    await site.untilStandby(heir);
+    await underLoad((leader) => site.destroy(leader));
+
+    const after = clientOf(heir);
+    expect((await after.utxos()).utxos.filter(({ frozen }) => frozen)).toMatchObject([{ outpoint }]);
+    const { channelId } = await site.channelOf(after);
+    expect((await after.channel({ channel: channelId })).policies.local).toMatchObject(policy);
+    expect(await bob.pay({ invoice, amp: true, again: true })).toMatchObject({ status: 'succeeded' });
+    const { invoices } = await after.invoices({ paymentHash });
+    expect(invoices).toMatchObject([{ status: 'open' }, { status: 'paid' }, { status: 'paid' }]);
+    await after.unfreezeutxo({ utxos: [outpoint] });
+    await after.setpolicy({ forwarding: 'on' });
   });
 
   it('hands over, and back', async () => {
