@@ -300,7 +300,7 @@ export class Announcer {
     ).raw;
     entry.firstTimestamp ??= this.#nowSeconds();
     // The peer may drop early updates: our earlier run may have dated its last one ahead, or the peer is not ready yet.
-    const isEarly = (this.#nowSeconds() - entry.firstTimestamp) * 1_000 < this.#times.repeatFirstMs;
+    const isEarly = Math.abs(this.#nowSeconds() - entry.firstTimestamp) * 1_000 < this.#times.repeatFirstMs;
     const latestTimestamp = Math.max(entry.latestTimestamp, policy.timestamp);
     entry.pace.charge(this.#cost(entry));
     Object.assign(entry, {

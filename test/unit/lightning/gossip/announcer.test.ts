@@ -9,6 +9,7 @@ import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { Announcer, type AnnouncedChannel, type AnnouncerOptions } from '../../../../src/lightning/gossip/announcer.ts';
 import { defaultGossipLimits } from '../../../../src/lightning/gossip/limits.ts';
 import { announcement, CHAIN_HASH, GossipNode, keysOf, scid, START } from '../../../harness/graph/gossip.ts';
+import { SettableClock } from '../../../harness/settable-clock.ts';
 
 const [alice, bob] = [1, 2].map(keysOf) as [Keys, Keys];
 type Keys = ReturnType<typeof keysOf>;
@@ -115,6 +116,15 @@ describe('a channel that is announced', () => {
     announcer.setChannel(channel({ announced: false }));
     await clock.run({ untilMs: clock.now() + 600_000 });
     expect(peer.map(([, message]) => message)).toMatchObject([{ timestamp: START }, { timestamp: START + 10 }]);
+  });
+
+  it('is not told to the peer again and again after the clock was set back', () => {
+    const clock = new SettableClock(START * 1000);
+    const { announcer, peer } = setUp({ clock });
+    announcer.setChannel(channel({ announced: false }));
+    clock.aheadMs = -60 * MINUTE;
+    clock.advance(10 * MINUTE);
+    expect(peer).toHaveLength(2);
   });
 
   it('is the same announcement whichever side makes it, and accepted by who checks it', async () => {
