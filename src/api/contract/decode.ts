@@ -19,6 +19,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, HASH, INVOICE, SCID, SECRET } from './examples.ts';
+import { forwardingTerms } from './policies.ts';
 
 const blindedPaths = z.array(
   z
@@ -33,18 +34,9 @@ const blindedPaths = z.array(
             'the lower node id',
         }),
       hops: count.meta({ description: 'Number of nodes on the path, the first one included' }),
-      terms: z
-        .object({
-          feeBaseMsat: msat,
-          feeProportionalMillionths: u32,
-          cltvExpiryDelta: u16,
-          htlcMinimumMsat: limitMsat,
-          htlcMaximumMsat: limitMsat,
-        })
-        .optional()
-        .meta({
-          description: 'Total fees, CLTV delta and HTLC limits of the path; absent on a path for onion messages',
-        }),
+      terms: forwardingTerms.optional().meta({
+        description: 'Total fees, CLTV delta and HTLC limits of the path; absent on a path for onion messages',
+      }),
     })
     .meta({ id: 'DecodedPath' }),
 );

@@ -5,7 +5,7 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, SCID } from './examples.ts';
 import { skippedRows } from './lists.ts';
-import { policy } from './policies.ts';
+import { examplePolicy, policy } from './policies.ts';
 
 const announcedPolicy = policy.extend(withIso({ updatedAt: unixSeconds })).meta({ id: 'AnnouncedPolicy' });
 
@@ -43,15 +43,7 @@ const graphChannel = z
   })
   .meta({ id: 'GraphChannel' });
 
-const examplePolicy = {
-  feeBaseMsat: '1000',
-  feeProportionalMillionths: 100,
-  cltvExpiryDelta: 40,
-  htlcMinimumMsat: '1',
-  htlcMaximumMsat: '100000000',
-  disabled: false,
-  updatedAt: 1_795_000_000,
-};
+const exampleAnnounced = { ...examplePolicy, updatedAt: 1_795_000_000 };
 
 export const graphMethods = {
   graph: method({
@@ -78,7 +70,9 @@ export const graphMethods = {
           },
           { nodeId: BOB, addresses: [] },
         ],
-        channels: [{ shortChannelId: SCID, node1: ALICE, node2: BOB, capacitySat: '100000', policy1: examplePolicy }],
+        channels: [
+          { shortChannelId: SCID, node1: ALICE, node2: BOB, capacitySat: '100000', policy1: exampleAnnounced },
+        ],
       },
     },
   }),

@@ -18,13 +18,17 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { CHANNEL, SCID } from './examples.ts';
 
-export const policy = z
-  .object({
-    feeBaseMsat: msat,
-    feeProportionalMillionths: u32,
-    cltvExpiryDelta: u16,
-    htlcMinimumMsat: limitMsat,
-    htlcMaximumMsat: limitMsat,
+/** A channel and a blinded path both have these terms. */
+export const forwardingTerms = z.object({
+  feeBaseMsat: msat,
+  feeProportionalMillionths: u32,
+  cltvExpiryDelta: u16,
+  htlcMinimumMsat: limitMsat,
+  htlcMaximumMsat: limitMsat,
+});
+
+export const policy = forwardingTerms
+  .extend({
     disabled: z.boolean(),
     inboundFeeBaseMsat: signedMsat
       .optional()
