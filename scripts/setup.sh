@@ -31,8 +31,11 @@ require_node() {
 install_packages() {
   local stamp=node_modules/.installed platform log
   platform=$(node -p 'process.platform + " " + process.arch')
-  if [ -f "$stamp" ] && { echo "$platform"; cat package-lock.json; } | cmp -s - "$stamp"; then return; fi
-  say 'Installing packages with npm ci (about 500 MB on disk; the first time takes about a minute) …'
+  if [ -f "$stamp" ] && { echo "$platform"; cat package-lock.json; } | cmp -s - "$stamp"; then
+    generate_lnd_definitions
+    return
+  fi
+  say 'Installing packages with npm ci (about 700 MB on disk; the first time takes about a minute) …'
   log=$(mktemp)
   if ! npm ci --ignore-scripts --loglevel=error --no-audit --no-fund </dev/null >"$log" 2>&1; then
     cat "$log" >&2
@@ -42,6 +45,14 @@ install_packages() {
   fi
   rm -f "$log"
   { echo "$platform"; cat package-lock.json; } >"$stamp"
+  generate_lnd_definitions
+}
+
+# Generates the code for the messages of lnd's API, unless it is up to date.
+generate_lnd_definitions() {
+  local PATH=$PWD/node_modules/.bin:$PATH template=scripts/bundling/lnd-definitions.yaml out=node_modules/lightning/generated
+  cmp -s "$template" "$out/template.yaml" && return
+  buf generate --template "$template" && echo '{ "type": "module" }' >"$out/package.json" && cp "$template" "$out/template.yaml"
 }
 
 # Compiles if a source file has changed since the last build.
@@ -55,6 +66,7 @@ build() {
 compile() {
   local PATH=$PWD/node_modules/.bin:$PATH pages status=0
   rm -rf dist/.built dist/charts dist/bundle-inputs
+  generate_lnd_definitions || return
   vite build --logLevel warn && vite build --config vite.viewer.config.ts --logLevel warn && vite build --mode demo --logLevel warn &
   pages=$!
   esbuild src/web/checkout/main.tsx --bundle --minify --target=es2022 --tsconfig=tsconfig.dashboard.json --loader:.css=text \

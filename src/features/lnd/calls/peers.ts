@@ -1,0 +1,3 @@
+import type { Served } from '../method.ts';
+
+export const peerCalls: readonly Served[] = [];

@@ -1,0 +1,25 @@
+/** Converts between the forms in which lnd and Runnel write the same value. */
+import { formatScid, parseScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { failure } from './status.ts';
+
+/** lnd writes a short channel id as one number, which is 0 for a channel that has none. */
+export const chanIdOf = (shortChannelId: string | undefined): bigint =>
+  shortChannelId === undefined ? 0n : parseScid(shortChannelId);
+
+export const shortChannelIdOf = (chanId: bigint): string => formatScid(chanId);
+
+export const secondsOf = (timeMs: number | undefined): bigint => BigInt(Math.floor((timeMs ?? 0) / 1_000));
+
+export const nanosecondsOf = (timeMs: number | undefined): bigint => BigInt(Math.floor(timeMs ?? 0)) * 1_000_000n;
+
+/** Returns undefined for a field of bytes that is not set. */
+export const hexIfSet = (bytes: Uint8Array): string | undefined => (bytes.length === 0 ? undefined : hexOf(bytes));
+
+/** Reads an amount that a request may give in either unit. */
+export function amountOf(amountSat: bigint, amountMsat: bigint): Msat {
+  if (amountSat !== 0n && amountMsat !== 0n) throw failure('sat and msat arguments are mutually exclusive');
+  if (amountSat < 0n || amountMsat < 0n) throw failure('amount cannot be negative');
+  return amountSat === 0n ? amountMsat : toMsat(amountSat);
+}
