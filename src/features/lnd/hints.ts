@@ -1,0 +1,25 @@
+/** Converts route hints between lnd's messages and Runnel's forms. */
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { RouteHint as LndHint, RouteHintSchema } from 'lightning/generated/lightning_pb.js';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
+import { shortChannelIdOf } from './values.ts';
+
+export const lndHintsOf = (hints: readonly (readonly RouteHint[])[]): MessageInitShape<typeof RouteHintSchema>[] =>
+  hints.map((hops) => ({
+    hopHints: hops.map(({ nodeId, shortChannelId, ...terms }) => ({
+      nodeId: hexOf(nodeId),
+      chanId: shortChannelId,
+      ...terms,
+    })),
+  }));
+
+/** Returns the hints as the field `routeHints` of Runnel's API takes them. That API validates them. */
+export const hintTextsOf = (hints: readonly LndHint[]): string[] =>
+  hints.map(({ hopHints }) =>
+    hopHints
+      .map(({ nodeId, chanId, feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta }) =>
+        [nodeId, shortChannelIdOf(chanId), feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta].join(':'),
+      )
+      .join('+'),
+  );
