@@ -94,7 +94,7 @@ function hopOver(node: ApiNode, id: bigint, from: NodeId): ViaHop {
   return { nodeId: from === nodeId1 ? nodeId2 : nodeId1, shortChannelId: (own && ownIdOf(own.data)) ?? id };
 }
 
-const ownChannel = ({ channels }: ApiNode, id: bigint | undefined): LiveChannel | undefined =>
+export const ownChannel = ({ channels }: ApiNode, id: bigint | undefined): LiveChannel | undefined =>
   id === undefined
     ? undefined
     : channels.withId(id).find(({ data }) => answersTo(data, id) || data.shortChannelId === id);
