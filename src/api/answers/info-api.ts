@@ -11,14 +11,10 @@ import { alarmsOf } from './closing/pending-api.ts';
 export const infoApi = (node: ApiNode): Pick<NodeApi, 'getinfo'> => ({ getinfo: () => getinfo(node) });
 
 async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
-  const { network, chainName, chainHash, profile, dialable = (address) => [address] } = node.options;
+  const { network, chainName, chainHash, profile } = node.options;
   const { dualFunding, contributions } = node.options;
   const { light } = node.options.chain;
   const tor = node.options.tor?.();
-  // In the strict mode the node listens on loopback, for Tor alone.
-  const listened = network
-    .listenAddresses()
-    .filter((address) => tor?.mode !== 'strict' || address.startsWith('/onion3/'));
   const tip = node.feed.tip;
   const channels = [...node.channels.all()];
   const reachability = network.reachability?.();
@@ -37,7 +33,7 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     syncedToChain: tip !== undefined && tip.hash === best?.hash && !node.waking.isChainOld,
     chainBackend: light === undefined ? 'bitcoind' : 'p2p',
     ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
-    addresses: [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])],
+    addresses: ownAddresses(node),
     ...(tor && { tor }),
     ...((node.options.rates?.sources.length ?? 0) > 0 && { hasRates: true }),
     ...(dualFunding === true && { dualFunding: ruleView(contributions) }),
@@ -52,6 +48,17 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     ...graphSyncOf(node),
     alarms: alarmsOf(node),
   };
+}
+
+/** Returns the addresses at which others can dial this node. */
+export function ownAddresses({ options }: ApiNode): string[] {
+  const { network, profile, dialable = (address) => [address] } = options;
+  const tor = options.tor?.();
+  // In the strict mode the node listens on loopback, for Tor alone.
+  const listened = network
+    .listenAddresses()
+    .filter((address) => tor?.mode !== 'strict' || address.startsWith('/onion3/'));
+  return [...new Set([...profile.announce, ...listened.flatMap(dialable), ...(tor?.onionAddresses ?? [])])];
 }
 
 const ruleView = (rule: ContributionRule = { amountsSat: new Map() }) => ({
