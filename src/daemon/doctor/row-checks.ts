@@ -26,7 +26,9 @@ import { codeRows } from '../../lightning/offers/code-store.ts';
 import { OFFER_TABLE } from '../../lightning/offers/offers.ts';
 import { PAYOUT_TABLE } from '../../lightning/offers/payouts.ts';
 import { orderIdRows, orderLinkRows } from '../../lightning/payments/receiving/orders.ts';
+import { archivedInvoiceRows } from '../../lightning/payments/storage/archived.ts';
 import { circuitRows } from '../../lightning/payments/storage/circuit-store.ts';
+import { counterRows } from '../../lightning/payments/storage/indexes.ts';
 import { invoiceRows } from '../../lightning/payments/storage/invoice-rows.ts';
 import { paymentRows } from '../../lightning/payments/storage/payment-rows.ts';
 import { tipRows } from '../../lightning/payments/tips/tip-store.ts';
@@ -111,6 +113,8 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   psbtRows,
   paymentRows,
   invoiceRows,
+  archivedInvoiceRows,
+  counterRows,
   orderLinkRows,
   orderIdRows,
   circuitRows,

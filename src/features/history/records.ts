@@ -108,10 +108,10 @@ export function invoicePortions(node: Node, limit: Limit): Iterable<Portion> {
         if (stored.state !== 'paid')
           database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
         if (stored.state === 'paid' || stored.state === 'lost')
-          archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data), {
-            paidMsat: stored.state === 'lost' ? 0n : paidMsatOf(record),
-            paidAtMs: record.paidAtMs,
-          });
+          archived.addInvoice(
+            { paidMsat: stored.state === 'lost' ? 0n : paidMsatOf(record), ...record },
+            stored.isHidden === undefined ? undefined : substituteHashOf(stored.data),
+          );
         if (stored.state === 'paid' && order !== undefined) archived.addOrder(order.orderId, hash);
         database.run(
           `DELETE FROM invoice_channels WHERE channel_index IN (SELECT channel_index FROM channels)

@@ -26,6 +26,8 @@ export interface AttemptRecord {
 /** A payment that this node made or is making. */
 export interface PaymentRecord {
   readonly paymentHash: Uint8Array;
+  /** Counts this node's payments from 1. A failed payment that is tried again gets a new index. See `indexes.ts`. */
+  readonly paymentIndex?: number | undefined;
   /** The owner's label for the payment, if any. */
   readonly label?: string;
   readonly status: PaymentStatus;
@@ -112,6 +114,10 @@ export interface InvoiceHtlcRecord extends Omit<TakenPart, 'amp' | 'isLost'> {
 /** An invoice that this node created, or a keysend or AMP payment that this node received. */
 export interface InvoiceRecord {
   readonly paymentHash: Uint8Array;
+  /** Counts this node's invoices from 1. A payment of an AMP invoice has none. See `indexes.ts`. */
+  readonly addIndex?: number | undefined;
+  /** Counts the settlements from 1. It stays if the payment is lost on chain. An AMP invoice has none. */
+  readonly settleIndex?: number | undefined;
   /** The owner's label for the invoice, if any. Invoice labels are unique. */
   readonly label?: string;
   readonly status: InvoiceStatus;
@@ -159,6 +165,17 @@ export interface InvoiceRecord {
   readonly transferredMsat?: Msat;
   /** Undefined until the invoice is paid, and for AMP, where each HTLC has its own. */
   readonly preimage: Uint8Array | undefined;
+}
+
+/** An invoice with the terms that events and Runnel's own API do not show. */
+export interface InvoiceDetails extends InvoiceRecord {
+  /** The preimage if we know it, even of an unpaid invoice. Whoever learns it can take a payment on its way to us. */
+  readonly secretPreimage: Uint8Array | undefined;
+  /** Undefined for an invoice with blinded paths, whose secret no payer may learn. */
+  readonly paymentSecret: Uint8Array | undefined;
+  readonly finalCltvDelta: number;
+  /** The total that the payer has announced for the parts. */
+  readonly totalMsat: Msat | undefined;
 }
 
 /** The status `lost` means that we paid the outgoing HTLC but could not claim the incoming HTLC. */

@@ -334,6 +334,9 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO success_actions SELECT 1, payment_hash, '{"tag":"message","message":"thanks"}' ${paid};
     INSERT INTO payment_alternatives SELECT payment_hash, payment_hash, payment_hash ${paid};
     INSERT INTO archived_orders SELECT substr(payment_hash, 1, 16), payment_hash ${paid};
+    INSERT INTO archived_invoices (hash_start, hash_end, paid_msat, amp_set_id, amp_invoice)
+      SELECT substr(amp_set_id, 1, 16), substr(amp_set_id, 17), 1000, amp_set_id, amp_invoice FROM invoices
+      WHERE amp_invoice IS NOT NULL;
     INSERT INTO archive_outbox VALUES (1, '2023-11', '{"type":"entry","id":"1.0","data":{}}' || char(10));
     INSERT INTO contributions VALUES ('any', 0, ${nowMs});
     INSERT INTO held_states SELECT channel_index, 9000, commitment_number, txid, output_index, amount_sat, feerate_per_kw,

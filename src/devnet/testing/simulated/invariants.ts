@@ -19,6 +19,7 @@ export function faultsOf(mesh: Mesh): string[] {
     ...channels.faults,
     ...channels.pairs.flatMap((channel) => channelFaults(channel, mesh.allowsHardship)),
     ...paymentFaults(mesh, channels),
+    ...mesh.nodes.flatMap((node) => node.indexFaults()),
     ...circleFaults(mesh, channels),
     ...moneyFaults(mesh, channels),
   ];

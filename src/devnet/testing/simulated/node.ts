@@ -21,6 +21,7 @@ import type { MemoryHub } from '../network/memory-network.ts';
 import type { Seeded } from '../seeded.ts';
 import { Conduct } from './conduct.ts';
 import type { DatabaseLoans } from './databases.ts';
+import { SeenIndexes } from './invariants/indexes.ts';
 import type { MeshProcess } from './process.ts';
 import { MeshProgram, type Launched, type ProgramWorld } from './program.ts';
 import { signerOf } from './signers.ts';
@@ -71,6 +72,7 @@ export class MeshNode extends MeshProgram<Node> {
   #database: Database | undefined;
   #backup: string | (() => string) | undefined;
   #conduct: Conduct | undefined;
+  #indexes = new SeenIndexes();
   /** The last process has ended in order. */
   #hasStopped = true;
 
@@ -88,6 +90,7 @@ export class MeshNode extends MeshProgram<Node> {
   /** The next process finds this database in its data folder. */
   set database(database: Database) {
     this.#database = database;
+    this.#indexes = new SeenIndexes();
   }
 
   /** This text stands for the channel backup in the data folder. */
@@ -111,6 +114,7 @@ export class MeshNode extends MeshProgram<Node> {
   /** Empties the data folder, all but the seed. The node must be down. */
   loseData(): void {
     this.#database = undefined;
+    this.#indexes = new SeenIndexes();
     this.#hasStopped = true;
     this.backup = undefined;
   }
@@ -120,6 +124,11 @@ export class MeshNode extends MeshProgram<Node> {
     return this.#world.databases.take(imageOf(this.database));
   }
 
+  /** Returns what has been wrong with the indexes of invoices and payments, now or at any start. */
+  indexFaults(): string[] {
+    return this.#indexes.look(this.node.options.database).map((fault) => `${this.name}: ${fault}`);
+  }
+
   protected launch(process: MeshProcess): Launched<Node> {
     if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
     // A simulated crash is that of the whole machine, which a daemon cannot tell from the start of a snapshot.
@@ -127,6 +136,7 @@ export class MeshNode extends MeshProgram<Node> {
       new UnverifiedStore(this.database).markAllUnverified('unconfirmed');
     this.#hasStopped = false;
     const node = this.#make(process);
+    if (this.#world.isStrict) this.#indexes.look(node.options.database);
     // The sockets to Nostr relays are real, and must end with the simulated process.
     this.endListeners.add(() => node.features.nwc.stop());
     return {

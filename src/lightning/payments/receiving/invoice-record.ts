@@ -2,7 +2,7 @@ import type { InvoiceState } from '../../../../machines/invoice/invoice.machine.
 import type { TakenPart } from '../../../../machines/invoice/invoice.ts';
 import { heldMsatOf, lateHeightOf } from '../../../../machines/invoice/rules.ts';
 import { deriveChild } from '../../../../protocols/onion/amp.ts';
-import type { InvoiceHtlcRecord, InvoiceRecord, InvoiceStatus } from '../records.ts';
+import type { InvoiceDetails, InvoiceHtlcRecord, InvoiceRecord, InvoiceStatus } from '../records.ts';
 import type { StoredInvoice } from '../storage/invoice-store.ts';
 
 const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
@@ -31,6 +31,8 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
   const status = statusOf(stored);
   return {
     paymentHash,
+    addIndex: stored.addIndex,
+    settleIndex: stored.settleIndex,
     status,
     invoice,
     description,
@@ -53,6 +55,15 @@ export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
     preimage: status === 'paid' && data.amp === undefined ? preimage : undefined,
   };
 }
+
+/** Adds to `record` the terms of the stored invoice that it lacks. */
+export const invoiceDetails = ({ data, preimage, isHidden }: StoredInvoice, record: InvoiceRecord): InvoiceDetails => ({
+  secretPreimage: data.amp === undefined ? preimage : undefined,
+  paymentSecret: isHidden === undefined ? data.paymentSecret : undefined,
+  finalCltvDelta: data.minFinalCltvExpiryDelta,
+  totalMsat: data.totalMsat,
+  ...record,
+});
 
 function htlcRecords({ state, data: { taken, parts, paidAtMs }, preimage: root }: StoredInvoice): InvoiceHtlcRecord[] {
   const isHeld = state === 'collecting' || state === 'held';

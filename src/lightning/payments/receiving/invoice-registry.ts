@@ -29,6 +29,7 @@ import {
 import { invoiceRecord } from './invoice-record.ts';
 import type { JitGate } from './jit-gate.ts';
 import {
+  assignIndexes,
   isFailedSet,
   isSetOf,
   liveInvoice,
@@ -108,6 +109,7 @@ export class InvoiceRegistry {
     // The payee of that payment, and perhaps each node on its route, knows the preimage.
     if (request.preimage !== undefined && this.#options.hasPayment(hash)) throw hashOfPayment(hashKey(hash));
     const invoice = this.#add(requestedInvoice(request, made, nowMs));
+    assignIndexes(invoice, this.#options.store);
     this.#touch(invoice);
     return invoiceRecord(storedInvoice(invoice));
   }
@@ -280,6 +282,8 @@ export class InvoiceRegistry {
     this.#touched.clear();
     this.#rewritten.clear();
     this.#outdated.length = 0;
+    this.#options.store.addIndexes.reset();
+    this.#options.store.settleIndexes.reset();
     this.#load();
   }
 
@@ -346,6 +350,7 @@ export class InvoiceRegistry {
     this.#touch(invoice);
     const { receivedMsat: beforeMsat = 0n, paymentHash } = invoice.actor.data;
     for (const effect of invoice.actor.send(event)) this.#perform(invoice, effect);
+    assignIndexes(invoice, this.#options.store);
     this.#indexParts(invoice);
     this.#options.jit?.().invoiceChanged(invoice.key, invoice.actor.state, invoice.actor.data);
     const { receivedMsat = 0n } = invoice.actor.data;

@@ -15,7 +15,7 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { combineShares, deriveChild } from '../../../../protocols/onion/amp.ts';
 import type { FinalPayload } from '../../../../protocols/onion/payload.ts';
 import { LiveActor } from '../../../common/runtime/live-actor.ts';
-import { hashKey, type StoredInvoice } from '../storage/invoice-store.ts';
+import { hashKey, type InvoiceStore, type StoredInvoice } from '../storage/invoice-store.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { ampReceiptHash } from './amp-ids.ts';
 import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
@@ -23,6 +23,8 @@ import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
 /** An invoice in memory. It consists of the invoice's actor and of extra data that is kept outside the statechart. */
 export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage' | 'invoice'> {
   readonly key: string;
+  addIndex?: number | undefined;
+  settleIndex?: number | undefined;
   /** The encoded invoice. It changes when the route hints are refreshed. */
   invoice: string | undefined;
   readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
@@ -51,7 +53,16 @@ function newInvoice(
     ...asked,
   };
   const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
-  return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: undefined, ...rest };
+  const key = hashKey(asked.paymentHash);
+  return {
+    key,
+    actor,
+    addIndex: undefined,
+    settleIndex: undefined,
+    partSecrets: new Map(),
+    savedParts: undefined,
+    ...rest,
+  };
 }
 
 export function requestedInvoice(request: InvoiceRequest, made: MadeInvoice, createdAtMs: number): LiveInvoice {
@@ -169,6 +180,14 @@ export function substituteHash(
 export const substituteHashOf = ({ paymentSecret }: StoredInvoice['data']): Uint8Array | undefined =>
   paymentSecret && sha256(paymentSecret);
 
+/** Gives an invoice the indexes that its state calls for. A keysend or AMP payment that we refuse is never stored. */
+export function assignIndexes(invoice: LiveInvoice, store: InvoiceStore): void {
+  const { state, data } = invoice.actor;
+  if (state === 'settling') invoice.settleIndex ??= store.settleIndexes.next();
+  if (invoice.savedParts !== undefined || (state === 'open' && invoice.invoice === undefined)) return;
+  if (data.amp?.kind !== 'set' || data.amp.invoiceHash === undefined) invoice.addIndex ??= store.addIndexes.next();
+}
+
 /** Restores an invoice from its row. */
 export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoice {
   const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => restoreInvoice(state, data, emit));
@@ -184,11 +203,13 @@ export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoic
 /** Converts an in-memory invoice to the form in which it is stored in the database. */
 export function storedInvoice(live: LiveInvoice): StoredInvoice {
   const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
-  const { isHidden, hasOwnHints, descriptionHash, price } = live;
+  const { isHidden, hasOwnHints, descriptionHash, price, addIndex, settleIndex } = live;
   const { state, data } = actor;
   return {
     state,
     data,
+    addIndex,
+    settleIndex,
     preimage,
     partSecrets,
     invoice,

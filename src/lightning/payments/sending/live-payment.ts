@@ -19,6 +19,7 @@ export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   readonly actor: LiveActor<PaymentEvent, PaymentEffect, PaymentState, PaymentData>;
   readonly partSecrets: Map<number, PartSecrets>;
   readonly learnt: Map<number, readonly Finding[]>;
+  paymentIndex: number | undefined;
   search: PaymentSearch;
   finishedAtMs: number | undefined;
   /** The payment's state as last written to disk. Undefined if it is not stored yet. */
@@ -61,6 +62,7 @@ export function newPayment(plan: PaymentPlan, createdAtMs: number, replacesFaile
     key: hashKey(paymentHash),
     actor: new LiveActor((emit) => createPayment(data, emit)),
     createdAtMs,
+    paymentIndex: undefined,
     finishedAtMs: undefined,
     partSecrets: new Map(),
     learnt: new Map(),
@@ -74,6 +76,7 @@ export function livePayment({ state, data, ...rest }: StoredPayment): LivePaymen
   const actor = new LiveActor((emit: (effect: PaymentEffect) => void) => restorePayment(state, data, emit));
   return {
     ...rest,
+    paymentIndex: rest.paymentIndex,
     key: hashKey(data.paymentHash),
     actor: actor.markSaved(),
     partSecrets: new Map(rest.partSecrets),
@@ -90,6 +93,7 @@ export function storedPayment(payment: LivePayment): StoredPayment {
   return {
     state: actor.state,
     data: actor.data,
+    paymentIndex: payment.paymentIndex,
     payee,
     tokenId,
     isKeysend,

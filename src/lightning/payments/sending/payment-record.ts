@@ -11,6 +11,7 @@ export function paymentRecord(payment: Stored): PaymentRecord {
   const { state, data, isKeysend, refundOf, learnt, search } = payment;
   const attempts = data.parts.map((part) => attemptOf(part, search, learnt.get(part.number)));
   return {
+    paymentIndex: payment.paymentIndex,
     status: state === 'succeeded' || state === 'failed' ? state : 'inFlight',
     feeMsat: attempts.reduce((sum, { status, route }) => (status === 'failed' ? sum : sum + route.totalFeeMsat), 0n),
     isKeysend,

@@ -189,6 +189,7 @@ export class PaymentSender {
     this.#touched.clear();
     this.#written.clear();
     this.#options.store.charges.reset();
+    this.#options.store.paymentIndexes.reset();
     this.#options.purchases.reset();
     this.#load();
   }
@@ -236,9 +237,11 @@ export class PaymentSender {
   }
 
   #touch(payment: LivePayment): void {
-    const { currentTurn, publish } = this.#options;
+    const { currentTurn, publish, store } = this.#options;
     if (this.#touched.has(payment)) return;
     this.#touched.add(payment);
+    if (payment.saved === undefined && payment.actor.data.purpose === 'payment')
+      payment.paymentIndex = store.paymentIndexes.next();
     const before = payment.actor.isChanged ? undefined : payment.actor.data;
     currentTurn.afterCommit(() => {
       if (payment.actor.data !== before) publish(noticeOf(storedPayment(payment)));

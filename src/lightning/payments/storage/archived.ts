@@ -1,10 +1,14 @@
 /** Stores the hashes and totals that we still need after the `history` feature has archived old records. */
+import { concat, equals } from 'uint8arrays';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import type { ArchivedSale } from '../../../common/archived-sale.ts';
+import { InvalidValue } from '../../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
-import { plainRows } from '../../../common/storage/row-reader.ts';
+import { plainRows, RowReader } from '../../../common/storage/row-reader.ts';
 import { PaymentError, type PaymentErrorCode } from '../errors.ts';
+import type { InvoiceRecord } from '../records.ts';
+import { readByIndex, type IndexPage } from './indexes.ts';
 
 export const archivedMigration: Migration = {
   name: 'what remains of archived records',
@@ -32,14 +36,15 @@ export const archivedSalesMigration: Migration = {
 };
 
 const HASH_DIGITS = 64;
+const START_BYTES = 16;
 
 type Kind = 'invoice' | 'payment' | 'probe';
 
 /**
- * Returns the first 16 bytes of a payment hash, which is all that we store. Prefixes of this length do not collide by
+ * Returns the first 16 bytes of a payment hash, by which we look it up. Prefixes of this length do not collide by
  * chance. If somebody crafted two hashes with the same prefix, the only effect would be that we reject the second hash.
  */
-const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, 16);
+const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, START_BYTES);
 
 /**
  * The names of the totals that we keep for archived records. Two totals are broken down by a `subject`:
@@ -65,6 +70,43 @@ interface SaleRow {
   readonly paid_msat: Msat | null;
   readonly paid_ms: number | null;
 }
+
+/** What remains of an archived invoice that was settled. `paidMsat` is 0 if its payment was lost on chain. */
+export interface ArchivedInvoice
+  extends ArchivedSale, Pick<InvoiceRecord, 'paymentHash' | 'addIndex' | 'settleIndex' | 'amp'> {
+  readonly isArchived: true;
+}
+
+interface InvoiceRow extends SaleRow {
+  readonly hash_start: Uint8Array;
+  /** Null, like the columns below, if an earlier version archived the invoice. */
+  readonly hash_end: Uint8Array | null;
+  readonly add_index: number | null;
+  readonly settle_index: number | null;
+  readonly amp_set_id: Uint8Array | null;
+  readonly amp_invoice: Uint8Array | null;
+}
+
+export const archivedInvoiceRows = new RowReader<InvoiceRow, ArchivedInvoice>({
+  table: 'archived_invoices',
+  key: ['hash_start'],
+  decode(row) {
+    if (row.hash_end === null && (row.add_index ?? row.settle_index) !== null)
+      throw new InvalidValue('its payment hash is incomplete');
+    return {
+      isArchived: true,
+      paymentHash: concat([row.hash_start, row.hash_end ?? new Uint8Array()]),
+      addIndex: row.add_index ?? undefined,
+      settleIndex: row.settle_index ?? undefined,
+      paidMsat: row.paid_msat ?? undefined,
+      paidAtMs: row.paid_ms ?? undefined,
+      amp:
+        row.amp_set_id === null
+          ? undefined
+          : { kind: 'set', setId: row.amp_set_id, invoiceHash: row.amp_invoice ?? undefined },
+    };
+  },
+});
 
 const totalRows = plainRows<{ name: string; subject: number; total: number; amount_msat: Msat }>('archived_totals', [
   'name',
@@ -126,9 +168,45 @@ export class Archived {
     return row && { substituteHash: row.stand_in_hash ?? undefined };
   }
 
-  addInvoice(paymentHash: Uint8Array, substituteHash: Uint8Array | undefined, sale: ArchivedSale): void {
-    const sql = 'INSERT OR IGNORE INTO archived_invoices VALUES (?, ?, ?, ?)';
-    this.#database.run(sql, startOf(paymentHash), substituteHash, sale.paidMsat, sale.paidAtMs);
+  addInvoice(invoice: Omit<ArchivedInvoice, 'isArchived'>, substituteHash: Uint8Array | undefined): void {
+    const { paymentHash, amp } = invoice;
+    const set = amp?.kind === 'set' ? amp : undefined;
+    this.#database.run(
+      `INSERT OR IGNORE INTO archived_invoices (hash_start, hash_end, stand_in_hash, paid_msat, paid_ms, add_index,
+         settle_index, amp_set_id, amp_invoice) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      startOf(paymentHash),
+      paymentHash.slice(START_BYTES),
+      substituteHash,
+      invoice.paidMsat,
+      invoice.paidAtMs,
+      invoice.addIndex,
+      invoice.settleIndex,
+      set?.setId,
+      set?.invoiceHash,
+    );
+  }
+
+  /** Returns what remains of a settled invoice. Throws `DamagedRowError` if its row is damaged. */
+  settledInvoice(paymentHash: Uint8Array): ArchivedInvoice | undefined {
+    const sql = 'SELECT * FROM archived_invoices WHERE hash_start = ?';
+    const row = this.#database.get<InvoiceRow>(sql, startOf(paymentHash));
+    if (row === undefined) return undefined;
+    const invoice = archivedInvoiceRows.one(this.#database, row);
+    // Somebody may ask for a hash that differs from the invoice's only in its second half.
+    return row.hash_end === null || equals(invoice.paymentHash, paymentHash) ? { ...invoice, paymentHash } : undefined;
+  }
+
+  invoicesByIndex(
+    name: 'add_index' | 'settle_index',
+    page: Pick<IndexPage, 'after' | 'before' | 'limit'>,
+  ): ArchivedInvoice[] {
+    return readByIndex(this.#database, archivedInvoiceRows, name, page);
+  }
+
+  /** Returns up to `limit` archived payments of an AMP invoice. */
+  ampSetsOf(invoiceHash: Uint8Array, limit: number): ArchivedInvoice[] {
+    const sql = 'SELECT * FROM archived_invoices WHERE amp_invoice = ? ORDER BY hash_start LIMIT ?';
+    return archivedInvoiceRows.all(this.#database, this.#database.all(sql, invoiceHash, limit));
   }
 
   /** Returns the payment hash (hex) of a paid order that has been archived. */

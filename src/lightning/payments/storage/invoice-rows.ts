@@ -19,6 +19,8 @@ import { ampPartCodec, readTakenParts } from './taken-parts.ts';
 
 export interface InvoiceRow {
   readonly payment_hash: Uint8Array;
+  readonly add_index: number | null;
+  readonly settle_index: number | null;
   readonly state: InvoiceState;
   readonly invoice: string | null;
   readonly description: string | null;
@@ -134,6 +136,8 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
       taken: readTakenParts(row.taken_parts, row.created_ms),
       amp: ampTermsOf(row),
     },
+    addIndex: row.add_index ?? undefined,
+    settleIndex: row.settle_index ?? undefined,
     preimage: row.preimage.length === 0 ? undefined : row.preimage,
     partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
     invoice: readInvoice(row.invoice, secretsOf(row)),

@@ -12,6 +12,7 @@ import type { InvoiceRecord, InvoiceStatus, Page } from '../records.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { Archived } from './archived.ts';
 import { invoiceText } from './compact-texts.ts';
+import { IndexCounter, readByIndex, timeFilter, type Filter, type IndexPage } from './indexes.ts';
 import { invoiceRows, type InvoiceRow } from './invoice-rows.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { storedText } from './schema.ts';
@@ -25,6 +26,8 @@ import { Transfers } from './transfers.ts';
 export interface StoredInvoice {
   readonly state: InvoiceState;
   readonly data: InvoiceData;
+  readonly addIndex?: number | undefined;
+  readonly settleIndex?: number | undefined;
   /**
    * Undefined for an AMP invoice, and for a hold invoice whose owner has not provided the preimage yet. A complete AMP
    * set has its root here, from which the preimages of its HTLCs derive.
@@ -61,6 +64,11 @@ export interface InvoiceQuery extends Page {
   readonly offerId?: string;
   /** Selects the payments of the AMP invoice with this payment hash. */
   readonly ampInvoice?: Uint8Array;
+}
+
+export interface InvoicesByIndex extends IndexPage {
+  /** If true, only the invoices that are open or accepted. */
+  readonly isPending?: boolean;
 }
 
 export interface InvoiceList {
@@ -107,6 +115,8 @@ const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices W
 export class InvoiceStore {
   readonly archived: Archived;
   readonly transfers: Transfers;
+  readonly addIndexes: IndexCounter;
+  readonly settleIndexes: IndexCounter;
   readonly #database: Database;
   readonly #skipped = new SkippedRowids();
 
@@ -114,6 +124,8 @@ export class InvoiceStore {
     this.#database = database;
     this.archived = new Archived(database);
     this.transfers = new Transfers(database);
+    this.addIndexes = new IndexCounter(database, 'add_index');
+    this.settleIndexes = new IndexCounter(database, 'settle_index');
   }
 
   /** Throws `DamagedRowError` if the invoice's row is damaged. */
@@ -208,8 +220,8 @@ export class InvoiceStore {
         `INSERT OR FAIL INTO invoices (state, preimage, total_msat, deadline_ms, received_msat, paid_ms, taken_parts,
            payment_hash, invoice, description, amount_msat, payment_secret, min_final_cltv_expiry_delta, is_hold,
            created_ms, expires_ms, token_id, is_temporary, is_hidden, custom_records, description_hash, price,
-           has_own_hints, is_amp_invoice, amp_set_id, amp_invoice)
-         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+           has_own_hints, is_amp_invoice, amp_set_id, amp_invoice, add_index, settle_index)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
         ...progress,
         data.paymentHash,
         invoiceText(stored.invoice, data),
@@ -230,13 +242,16 @@ export class InvoiceStore {
         data.amp?.kind === 'invoice' || undefined,
         set?.setId,
         set?.invoiceHash,
+        stored.addIndex,
+        stored.settleIndex,
       );
     } else {
       this.transfers.invoiceChanging(stored);
       this.#database.run(
         `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?,
-           taken_parts = COALESCE(?, taken_parts) WHERE payment_hash = ?`,
+           taken_parts = COALESCE(?, taken_parts), settle_index = ? WHERE payment_hash = ?`,
         ...progress,
+        stored.settleIndex,
         data.paymentHash,
       );
     }
@@ -269,6 +284,12 @@ export class InvoiceStore {
     const totals = (page.channelIndex ?? offerId ?? ampInvoice) === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
     return { total, invoices: invoiceRows.all(this.#database, rows).map(invoiceRecord), next };
+  }
+
+  byIndex(name: 'add_index' | 'settle_index', { isPending, ...page }: InvoicesByIndex): StoredInvoice[] {
+    const filters: Filter[] = timeFilter(page, 'invoices_by_time');
+    if (isPending === true) filters.push([[["state IN ('open', 'collecting', 'held')"]], 'invoices_by_state']);
+    return readByIndex(this.#database, invoiceRows, name, page, filters);
   }
 
   #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {

@@ -12,6 +12,7 @@ import type { PartSecrets, StoredPayment } from './payment-store.ts';
 /** The row types of the tables `payments` and `payment_parts`. */
 export interface PaymentRow {
   readonly payment_hash: Uint8Array;
+  readonly payment_index: number | null;
   readonly purpose: PaymentPurpose;
   readonly state: PaymentState;
   readonly payee: NodeId;
@@ -77,6 +78,7 @@ function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): StoredP
       paymentPreimage: row.preimage ?? undefined,
       failure: row.failure === null ? undefined : checkedFailure(decodeJson(row.failure) as PaymentFailure),
     },
+    paymentIndex: row.payment_index ?? undefined,
     payee: row.payee,
     tokenId: row.token_id ?? undefined,
     isKeysend: row.is_keysend === 1,

@@ -15,6 +15,7 @@ import type { AmpShares } from '../sending/amp-shares.ts';
 import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
 import { Archived } from './archived.ts';
 import { endedSearchText, findingsText, invoiceText, PAID_PART, routeText } from './compact-texts.ts';
+import { IndexCounter, readByIndex, timeFilter, type Filter, type IndexPage } from './indexes.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { costOfPayments } from './payment-costs.ts';
 import { IS_PAYMENT, paymentRows, type PaymentRow } from './payment-rows.ts';
@@ -53,6 +54,8 @@ export interface PaymentSearch {
 export interface StoredPayment {
   readonly state: PaymentState;
   readonly data: PaymentData;
+  /** Undefined for a probe. */
+  readonly paymentIndex?: number | undefined;
   readonly payee: NodeId;
   /** The restricted API token that requested the payment, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
@@ -81,6 +84,11 @@ export interface SavedPayment {
 export interface PaymentQuery extends Page {
   readonly status?: PaymentStatus;
   readonly tokenId?: number;
+}
+
+export interface PaymentsByIndex extends IndexPage {
+  readonly status?: PaymentStatus | undefined;
+  readonly tokenId?: number | undefined;
 }
 
 export interface PaymentList {
@@ -130,6 +138,7 @@ const PROBES_KEPT = 1_000;
 export class PaymentStore {
   readonly charges: TokenCharges;
   readonly archived: Archived;
+  readonly paymentIndexes: IndexCounter;
   readonly #transfers: Transfers;
   readonly #database: Database;
   #damaged: readonly Uint8Array[] | undefined;
@@ -138,6 +147,7 @@ export class PaymentStore {
     this.#database = database;
     this.charges = new TokenCharges(database);
     this.archived = new Archived(database);
+    this.paymentIndexes = new IndexCounter(database, 'payment_index');
     this.#transfers = new Transfers(database);
   }
 
@@ -255,6 +265,15 @@ export class PaymentStore {
     return { total, payments: stored.map(paymentRecord), next };
   }
 
+  byIndex({ status, tokenId, ...page }: PaymentsByIndex): PaymentRecord[] {
+    const isPayment: Condition = ["purpose = 'payment'"];
+    const filters: Filter[] = timeFilter(page, 'payments_by_time', isPayment);
+    if (status === 'inFlight') filters.push([[[IN_FLIGHT]], 'payments_in_flight']);
+    else if (status !== undefined) filters.push([[isPayment, [WHERE[status]]], 'payments_by_state']);
+    if (tokenId !== undefined) filters.push([[['token_id = ?', tokenId]], 'payments_by_token']);
+    return readByIndex(this.#database, paymentRows, 'payment_index', page, filters).map(paymentRecord);
+  }
+
   listProbes({ status, ...page }: Page & { readonly status?: ProbeStatus } = {}): ProbeList {
     const { total, stored } = this.#page('probe', status && WHERE_PROBE[status], page);
     return { total, probes: stored.map(probeRecord) };
@@ -292,8 +311,8 @@ export class PaymentStore {
     this.#database.run(
       `INSERT OR FAIL INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
          purpose, payee, amount_msat, is_keysend, invoice, description,
-         created_ms, deadline_ms, max_attempts, search, token_id, refunded_invoice)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+         created_ms, deadline_ms, max_attempts, search, token_id, refunded_invoice, payment_index)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       ...progressOf(payment),
       data.paymentHash,
       data.purpose,
@@ -308,6 +327,7 @@ export class PaymentStore {
       endedSearchOf(payment) ?? '',
       tokenId,
       refundOf,
+      payment.paymentIndex,
     );
   }
 

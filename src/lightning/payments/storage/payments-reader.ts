@@ -6,9 +6,10 @@ import type { HopPayload } from '../../routing/hop-payloads.ts';
 import { SuccessActions } from '../addresses/success-actions.ts';
 import { PaymentError } from '../errors.ts';
 import { ampReceiptHash } from '../receiving/amp-ids.ts';
-import { invoiceRecord } from '../receiving/invoice-record.ts';
+import { invoiceDetails, invoiceRecord } from '../receiving/invoice-record.ts';
 import type {
   ForwardStatus,
+  InvoiceDetails,
   InvoiceRecord,
   Page,
   PaymentRecord,
@@ -22,12 +23,20 @@ import { Archived, missing } from './archived.ts';
 import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
 import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
-import { InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
+import { lastIndex, type IndexName } from './indexes.ts';
+import {
+  InvoiceStore,
+  type InvoiceList,
+  type InvoiceQuery,
+  type InvoicesByIndex,
+  type StoredInvoice,
+} from './invoice-store.ts';
 import { Labels, type Labelled } from './labels.ts';
 import {
   PaymentStore,
   type PaymentList,
   type PaymentQuery,
+  type PaymentsByIndex,
   type ProbeList,
   type StoredPayment,
 } from './payment-store.ts';
@@ -137,6 +146,32 @@ export class PaymentsReader {
     return { ...page, payments: payments.map((payment) => this.#completePayment(payment)) };
   }
 
+  /** Returns a page of payments, transfers included, in ascending order of `paymentIndex`. */
+  paymentsByIndex(query: PaymentsByIndex): PaymentRecord[] {
+    return this.stores.payments.byIndex(query).map((payment) => this.#completePayment(payment));
+  }
+
+  /** Counts the payments that are not archived, transfers included. */
+  countPayments(query: Pick<PaymentQuery, 'status' | 'tokenId' | 'sinceMs' | 'untilMs'> = {}): number {
+    return this.stores.payments.list({ limit: 0, ...query }).total;
+  }
+
+  /** Returns a page of the invoices that are not archived, transfers included, in ascending order of an index. */
+  invoicesByIndex(name: 'add_index' | 'settle_index', query: InvoicesByIndex): InvoiceDetails[] {
+    return this.stores.invoices.byIndex(name, query).map((invoice) => this.#detailsOf(invoice));
+  }
+
+  /** Returns undefined if the invoice is unknown or archived. */
+  invoiceDetails(paymentHash: Uint8Array): InvoiceDetails | undefined {
+    const invoice = this.stores.invoices.get(paymentHash);
+    return invoice && this.#detailsOf(invoice);
+  }
+
+  /** Returns the highest index that was ever stored, or 0. */
+  lastIndex(name: IndexName): number {
+    return lastIndex(this.#database, name);
+  }
+
   listProbes(query?: Page & { readonly status?: ProbeStatus }): ProbeList {
     return this.stores.payments.listProbes(query);
   }
@@ -194,6 +229,10 @@ export class PaymentsReader {
     if (notice.type === 'invoice') return { ...notice, invoice: this.completeInvoice(notice.invoice) };
     if (notice.type === 'payment') return { ...notice, payment: this.#completePayment(notice.payment) };
     return notice;
+  }
+
+  #detailsOf(invoice: StoredInvoice): InvoiceDetails {
+    return invoiceDetails(invoice, this.completeInvoice(invoiceRecord(invoice)));
   }
 
   /** Adds the owner's label and, for a successful payment, the LNURL success action. */

@@ -1,5 +1,6 @@
 import type { Migration } from '../../../common/storage/database.ts';
 import { archivedMigration, archivedSalesMigration } from './archived.ts';
+import { indexesMigration } from './indexes.ts';
 import { totalsMigration } from './totals-schema.ts';
 import { transfersMigration } from './transfers.ts';
 
@@ -327,4 +328,5 @@ export const paymentsMigrations: readonly Migration[] = [
     `,
   },
   transfersMigration,
+  indexesMigration,
 ];

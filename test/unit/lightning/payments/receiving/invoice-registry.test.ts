@@ -20,6 +20,8 @@ function setUp() {
     get: vi.fn((hash: Uint8Array) => store.rows.get(hexOf(hash))),
     delete: (hash: Uint8Array) => store.rows.delete(hexOf(hash)),
     saveText: vi.fn(),
+    addIndexes: { next: vi.fn(), reset: vi.fn() },
+    settleIndexes: { next: vi.fn(), reset: vi.fn() },
     beingPaid: () => store.inStates('collecting', 'held', 'settling'),
     archived: { invoice: () => world.archived, errorFor: () => undefined },
     nextExpiryMs: () =>

@@ -48,6 +48,7 @@ function setUp() {
     delete: vi.fn(),
     archived: { hasPayment: () => world.archived },
     charges: { reset: vi.fn() },
+    paymentIndexes: { next: vi.fn(), reset: vi.fn() },
   });
   const [offers, told, money]: [Fake[], string[], string[]] = [[], [], []];
   const options = fake({
