@@ -44,7 +44,12 @@ export class Answerer<Table extends Methods> {
   }
 
   /** Resolves with the output as JSON. Rejects with `ApiError` for a missing right or a wrong input, or as the node does. */
-  async answer({ name, json, problems = [], caller, hangup }: MethodCall<keyof Table & string>): Promise<unknown> {
+  async answer(call: MethodCall<keyof Table & string>): Promise<unknown> {
+    return outputJson((this.#contract[call.name] as Methods[string]).output, await this.run(call));
+  }
+
+  /** Like `answer`, but resolves with the output as the node gives it, whose amounts are bigint. */
+  async run({ name, json, problems = [], caller, hangup }: MethodCall<keyof Table & string>): Promise<unknown> {
     const spec = this.#contract[name] as Methods[string];
     requireRight(caller, spec.needs, name);
     const { data: input, error } = safeDecode(spec.input, json);
@@ -53,7 +58,7 @@ export class Answerer<Table extends Methods> {
     }
     const call = this.#api[name] as (input: unknown, caller: Token | undefined, hangup: Hangup) => Promise<unknown>;
     if ((input as { waitSeconds?: number }).waitSeconds !== undefined)
-      return outputJson(spec.output, await this.#longPoll(hangup, (own) => call(input, caller, own)));
+      return this.#longPoll(hangup, (own) => call(input, caller, own));
     const look = spec.waitsFor && lookAt[spec.waitsFor];
     const { timeoutSeconds = PAY_TIMEOUT_SECONDS } = input as { timeoutSeconds?: number };
     const begin = (own: Hangup): Promise<unknown> => call(input, caller, own);
@@ -68,11 +73,8 @@ export class Answerer<Table extends Methods> {
           timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
           hangup,
         }));
-    if (spec.waitsFor !== 'refund') return outputJson(spec.output, output);
-    return outputJson(
-      spec.output,
-      await withShortfall(this.#api, input as Input<'refund'>, output as Output<'refund'>),
-    );
+    if (spec.waitsFor !== 'refund') return output;
+    return withShortfall(this.#api, input as Input<'refund'>, output as Output<'refund'>);
   }
 
   /** Answers the calls that wait with the present state. */

@@ -18,6 +18,16 @@ const RENEW_BEFORE_MS = 60 * DAY_MS;
 /** P-256, by OpenSSL's name. */
 const CURVE = 'prime256v1';
 
+/** Every certificate has these. They serve tunnels, and clients that know only the certificate (`server_name`). */
+const ALWAYS = ['localhost', '127.0.0.1', '::1'];
+export const ANY_ADDRESS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
+
+/** Lists what the certificate of a server at these addresses and with these names must name. */
+export function certifiedNames(listen: readonly { readonly host: string }[], names: readonly string[]): string[] {
+  const hosts = listen.map(({ host }) => host).filter((host) => !ANY_ADDRESS.has(host));
+  return [...new Set([...ALWAYS, ...hosts, ...names])];
+}
+
 /**
  * Returns the node's own certificate for these names and addresses. Makes a new one if there is none, if it expires
  * soon or if it lacks a name. The key stays, so that clients which know its fingerprint notice nothing. Throws

@@ -1,4 +1,5 @@
 import { CHECKOUT_PATH } from '../api/contract/orders.ts';
+import { ApiError } from '../api/errors.ts';
 import type { Token } from '../api/tokens/token.ts';
 import type { Hangup } from '../common/hangup.ts';
 import type { Logger } from '../common/logging.ts';
@@ -18,6 +19,8 @@ export function apiOf(
     readonly logger: Logger;
     readonly publicUrl?: string | undefined;
     readonly examine: typeof examine;
+    /** Undefined unless the daemon serves lnd's API. */
+    readonly createmacaroon: Api['createmacaroon'] | undefined;
     setLogLevel(level: Config['log']['level']): void;
     place(): Place;
     stop(): void;
@@ -33,7 +36,7 @@ export function apiOf(
       : { ...order, url: new URL(`${CHECKOUT_PATH}/${order.orderId}`, daemon.publicUrl).href };
   const own: Pick<
     Api,
-    'order' | 'showorder' | 'getinfo' | 'overview' | 'towerguests' | 'doctor' | 'stop' | 'debuglevel'
+    'order' | 'showorder' | 'getinfo' | 'overview' | 'towerguests' | 'doctor' | 'stop' | 'debuglevel' | 'createmacaroon'
   > = {
     getinfo: async (input) => {
       const [info, startup] = await Promise.all([withSync(node.api.getinfo(input)), node.startup()]);
@@ -43,6 +46,7 @@ export function apiOf(
     towerguests: (input, caller) => withSync(node.api.towerguests(input, caller)),
     order: (input, caller) => node.api.order(input, caller).then(withPage),
     showorder: (input, caller) => node.api.showorder(input, caller).then(withPage),
+    createmacaroon: daemon.createmacaroon ?? (() => Promise.reject(lndApiOff())),
     doctor: async () => ({ checks: await daemon.examine(node) }),
     stop: async () => {
       const startup = await node.startup();
@@ -61,3 +65,8 @@ export function apiOf(
   for (const name of methodNames) all[name] ??= (input, caller, hangup) => nodes[name](input, caller, hangup);
   return all as unknown as Api;
 }
+
+const lndApiOff = (): ApiError =>
+  new ApiError('refused', 'lnd_api_off', "this node does not serve lnd's API", {
+    hint: 'start the node with --lnd-grpc-listen 10009, --lnd-rest-listen 8080 or both',
+  });

@@ -5,6 +5,7 @@ import type { NodeEvents } from '../api/events.ts';
 import type { LightBackend } from '../bitcoin/chain/chain.ts';
 import type { Logger } from '../common/logging.ts';
 import type { NodeApi, TowerApi } from '../features/all/contract.ts';
+import type { LndService } from '../features/lnd/serving/service.ts';
 import type { RateSource } from '../lightning/rates/rate.ts';
 import type { Config } from './config/config.ts';
 import type { LimitedTokens } from './http/guard.ts';
@@ -32,6 +33,8 @@ export interface RunningNode {
   sync?(): Promise<Sync | undefined>;
   /** Returns role and lag, if the node keeps its log in PostgreSQL. */
   failover?(): FailoverInfo;
+  /** Returns what runs the calls of lnd's API, if that is on and this daemon runs the node. */
+  lnd?(): LndService | undefined;
   /** What `doctor` needs beside the API. A node in a simulation has none of it. */
   readonly premises?: { readonly config: Config; readonly light: LightBackend | undefined };
   /**

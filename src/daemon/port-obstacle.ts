@@ -39,6 +39,8 @@ export function listenersOf(config: Config, isTowerOnly: boolean = config.tower.
     ...(isTowerOnly ? [] : [...mesh, ...of('lightning.listen', config.lightning.listen)]),
     ...(isTowerOnly || config.tower.enabled ? of('tower.listen', [config.tower.listen]) : []),
     ...of('remote.listen', config.remote.listen),
+    ...of('lnd.grpc_listen', [config.lnd.grpcListen]),
+    ...of('lnd.rest_listen', [config.lnd.restListen]),
     ...of('public.listen', [config.public.listen]),
   ];
 }

@@ -9,12 +9,14 @@ import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock, type Clock } from '../common/runtime/clock.ts';
 import type { Api } from '../features/all/contract.ts';
+import { servesLnd } from '../features/lnd/contract.ts';
 import type { Config } from './config/config.ts';
 import { apiOf, type Place } from './daemon-api.ts';
 import { examine } from './doctor/examine.ts';
 import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
 import type { ApiServer } from './http/server.ts';
 import type { RemoteAccess } from './http/tls-listeners.ts';
+import type { LndPorts } from './lnd/open-lnd.ts';
 import { listenersOf, withPortObstacle } from './port-obstacle.ts';
 import type { SystemdNotices } from './systemd-notices.ts';
 
@@ -78,13 +80,17 @@ async function runNode({
   let server: ApiServer | undefined;
   let publicPort: Server | undefined;
   let further: Server | undefined;
+  let lnd: LndPorts | undefined;
   let failure: { readonly error: unknown } | undefined;
   try {
     const place = (): Place => ({
       apiPort: server?.port ?? (hasApiPort ? config.apiPort : 0),
       ...(server?.remote && { remote: server.remote }),
     });
+    if (servesLnd(config) && !config.tower.only)
+      lnd = await (await import('./lnd/open-lnd.ts')).openLndPorts(config, () => node.lnd?.());
     const api = apiOf(node, {
+      createmacaroon: lnd?.createmacaroon,
       version,
       logger,
       examine,
@@ -118,7 +124,7 @@ async function runNode({
   }
   const told = systemd.stopping();
   try {
-    await stopInOrder(config.dataDir, [server, publicPort, further], node);
+    await stopInOrder(config.dataDir, [server, publicPort, further, lnd], node);
   } catch (error) {
     // The first error matters to the user.
     if (failure === undefined) failure = { error };
@@ -249,10 +255,6 @@ function aborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Every certificate has these. They serve tunnels, and clients that know only the certificate (`server_name`). */
-const ALWAYS = ['localhost', '127.0.0.1', '::1'];
-const ANY_ADDRESS: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
-
 /** Returns how other machines reach the API by this configuration, or undefined if they cannot. */
 export async function remoteAccess(
   { remote, dataDir }: Pick<Config, 'remote' | 'dataDir'>,
@@ -262,9 +264,8 @@ export async function remoteAccess(
   const listen = remote.listen.flatMap((text) => fromHostPort(text) ?? []);
   if (listen.length === 0) return undefined;
   // Few nodes need this, and all are to start at once.
-  const { ownCertificate, readCertificate } = await import('./certificate.ts');
-  const hosts = listen.map(({ host }) => host).filter((host) => !ANY_ADDRESS.has(host));
-  const certified = [...new Set([...ALWAYS, ...hosts, ...names])];
+  const { certifiedNames, ownCertificate, readCertificate } = await import('./certificate.ts');
+  const certified = certifiedNames(listen, names);
   return {
     listen,
     names: certified,

@@ -32,6 +32,7 @@ import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Database } from '../common/storage/database.ts';
 import { damagedError } from '../common/storage/errors.ts';
 import { buildNode, nodeApi, type Node } from '../features/all/node.ts';
+import { servesLnd } from '../features/lnd/contract.ts';
 import type { NostrTransport } from '../features/nwc/transport.ts';
 import { nodeCashier } from '../features/tower/guests/node-cashier.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
@@ -227,6 +228,7 @@ async function startWith(
         })
       : undefined;
     release.push(() => beside?.close());
+    const startLnd = servesLnd(config) ? (await import('./lnd/open-lnd.ts')).startLndService : undefined;
     const both = {
       async join() {
         await beside?.start();
@@ -244,8 +246,11 @@ async function startWith(
     if (!(await life.canBeAsked(signal))) {
       logger.info('the node waits for its chain backend, but its API is already available: see `runnel overview`');
     }
+    const api = life.guard({ ...nodeApi(started), ...(beside?.api ?? noTowerApi) });
+    const lnd = startLnd?.({ node: started, api, up: life.up }, config);
     return {
-      api: life.guard({ ...nodeApi(started), ...(beside?.api ?? noTowerApi) }),
+      api,
+      lnd: () => lnd,
       events,
       tokens: started.tokens,
       metrics: () => metrics.scrape(started),
@@ -254,7 +259,10 @@ async function startWith(
       sync: () => life.sync(),
       premises: { config, light: connection.chain.light },
       failed,
-      stop: () => life.stop(),
+      stop() {
+        lnd?.close();
+        return life.stop();
+      },
     };
   } catch (error) {
     releaseAll();

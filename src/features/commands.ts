@@ -3,6 +3,7 @@ export { audit } from './audit/commands.ts';
 export { buying } from './buying/commands.ts';
 export { cold } from './cold/commands.ts';
 export { failover } from './failover/commands.ts';
+export { lnd } from './lnd/commands.ts';
 export { mail } from './mail/commands.ts';
 export { nwc } from './nwc/commands.ts';
 export { selling } from './selling/commands.ts';

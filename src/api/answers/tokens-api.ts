@@ -39,6 +39,7 @@ export function tokenView({ payments, options }: ApiNode, token: Token): TokenVi
     id,
     name,
     can: [...can],
+    ...(token.hasFullAccess === true && { fullAccess: true }),
     ...(budget && { budget: budgetView(budget, unlessDamaged(() => payments.spentMsat(token)) ?? budget.amountMsat) }),
     ...(topics && { topics: [...topics] }),
     createdAt: Math.floor(createdAtMs / 1_000),

@@ -33,6 +33,7 @@ export const token = z
     id: count.meta({ description: 'Id of the token, which its payments show as `tokenId`' }),
     name: z.string(),
     can: z.array(z.enum(rights)),
+    fullAccess: z.boolean().optional().meta({ description: "Present for the token of lnd's admin or baked macaroons" }),
     budget: budget.optional(),
     topics: z.array(z.string()).optional().meta({ description: 'Mail topics that the token may send and read' }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional() }),

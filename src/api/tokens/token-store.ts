@@ -30,7 +30,7 @@ interface TokenRow {
   readonly id: number;
   readonly name: string;
   readonly secret_hash: Uint8Array;
-  /** The rights, with commas between them. */
+  /** The rights, with commas between them, or `all`. */
   readonly can: string;
   readonly budget_msat: Msat | null;
   readonly budget_per: Period | null;
@@ -40,6 +40,8 @@ interface TokenRow {
   readonly expires_ms: number | null;
   readonly revoked_ms: number | null;
 }
+
+const FULL_ACCESS = 'all';
 
 export const tokenMigrations: readonly Migration[] = [
   {
@@ -80,6 +82,7 @@ export class TokenStore {
   readonly #options: TokenStoreOptions;
   readonly #byId = new Map<number, Token>();
   readonly #bySecret = new Map<string, Token>();
+  readonly #secretHashes = new Map<number, Uint8Array>();
   #damaged: TokenRow[] = [];
   #lastId = 0;
 
@@ -106,7 +109,7 @@ export class TokenStore {
       id,
       name,
       hashOf(secret),
-      can.join(','),
+      limits.hasFullAccess === true ? FULL_ACCESS : can.join(','),
       budget?.amountMsat,
       budget?.per,
       topics?.join(','),
@@ -158,6 +161,11 @@ export class TokenStore {
     return token;
   }
 
+  /** The hash is random, and so tells this token from any that had its number in another database. */
+  secretHashOf(id: number): Uint8Array | undefined {
+    return this.#secretHashes.get(id);
+  }
+
   isValid({ id }: Token): boolean {
     return this.#refusal(id) === undefined;
   }
@@ -192,6 +200,7 @@ export class TokenStore {
   #load(): void {
     this.#byId.clear();
     this.#bySecret.clear();
+    this.#secretHashes.clear();
     this.#damaged = [];
     for (const row of this.#options.database.all<TokenRow>('SELECT * FROM tokens ORDER BY id')) {
       this.#lastId = row.id;
@@ -201,6 +210,7 @@ export class TokenStore {
         continue;
       }
       this.#byId.set(token.id, token);
+      this.#secretHashes.set(token.id, row.secret_hash);
       this.#bySecret.set(hexOf(row.secret_hash), token);
     }
   }
@@ -216,7 +226,7 @@ export const tokenRows = new RowReader<TokenRow, Token>({
   table: 'tokens',
   key: ['id'],
   formats: {
-    can: (list: string) => list.split(',').every((right) => rights.includes(right as Right)),
+    can: (list: string) => list === FULL_ACCESS || list.split(',').every((right) => rights.includes(right as Right)),
     budget_per: oneOf(Object.keys(periodsMs)),
   },
   decode: fromRow,
@@ -227,7 +237,7 @@ function fromRow(row: TokenRow): Token {
   return {
     id: row.id,
     name: row.name,
-    can: row.can.split(',') as Right[],
+    ...(row.can === FULL_ACCESS ? { can: rights, hasFullAccess: true } : { can: row.can.split(',') as Right[] }),
     budget: amountMsat === null || per === null ? undefined : { amountMsat, per },
     ...(row.topics !== null && { topics: row.topics.split(',') }),
     createdAtMs: row.created_ms,

@@ -5,6 +5,8 @@ import type { Right } from '../rights.ts';
 export interface TokenLimits {
   readonly name: string;
   readonly can: readonly Right[];
+  /** Such a token backs macaroons of lnd's API, which alone honours this. Nobody is given its secret. */
+  readonly hasFullAccess?: boolean;
   /** The fees count too. Only a token that may pay has a budget. */
   readonly budget: Budget | undefined;
   /** The topics whose mail the token sends and reads. Only a token that may `message` has some. */

@@ -76,6 +76,8 @@ export interface NodeSigner {
    * cannot spend funds.
    */
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
+  /** Returns the root key of the macaroons of the token whose secret has this hash. */
+  macaroonKey(secretHash: Uint8Array): Uint8Array;
 }
 
 /** Encrypts channel backups with XChaCha20-Poly1305, using a dedicated key derived from the seed. */

@@ -55,6 +55,7 @@ function nodeSigner({ nodeKey, onionServiceKey }: KeyTree): NodeSigner {
     libp2pPrivateKey: () => Uint8Array.from(nodeKey),
     onionServiceKey,
     walletConnectKey: (clientKey) => hmacSha256(hmacSha256(fromString('runnel wallet connect'), nodeKey), clientKey),
+    macaroonKey: (secretHash) => hmacSha256(hmacSha256(fromString('runnel macaroon'), nodeKey), secretHash),
   };
 }
 

@@ -7,10 +7,12 @@ import { satCell } from './cells.ts';
 export function renderTokens({ tokens }: Output<'tokens'>): string {
   return table(
     ['NO.', 'NAME', 'PERMISSIONS', 'BUDGET', 'PER', 'LEFT', 'EXPIRES'],
-    tokens.map(({ id, name, can, budget, topics, expiresAt, expired }) => [
+    tokens.map(({ id, name, can, fullAccess, budget, topics, expiresAt, expired }) => [
       id,
       name,
-      can.map((right) => (right === 'message' ? `message (${topics?.join(' ')})` : right)).join(', '),
+      fullAccess === true
+        ? 'full access'
+        : can.map((right) => (right === 'message' ? `message (${topics?.join(' ')})` : right)).join(', '),
       satCell(budget?.budgetSat),
       budget?.per,
       budget && formatMsat(budget.leftMsat),
@@ -21,3 +23,14 @@ export function renderTokens({ tokens }: Output<'tokens'>): string {
 }
 
 export const renderRevoked = ({ name }: Output<'revoketoken'>): string => `The token ${name} is revoked.`;
+
+/** Completes "the app may". */
+export function allowanceText({ can, budget }: Pick<Output<'revoketoken'>, 'can' | 'budget'>): string {
+  const period = budget?.per === 'total' ? 'in total' : `per ${budget?.per}`;
+  const words: Readonly<Record<string, string>> = {
+    read: 'see all transactions',
+    invoice: 'receive',
+    pay: `spend ${satCell(budget?.budgetSat)} ${period}`,
+  };
+  return can.map((right) => words[right]).join(' and ');
+}

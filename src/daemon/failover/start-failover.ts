@@ -126,6 +126,7 @@ export async function startFailover(
     up: node?.up.catch(() => {}) ?? Promise.resolve(),
     startup: () => front.startup(),
     sync: async () => front.node?.sync?.(),
+    lnd: () => front.node?.lnd?.(),
     failover: () => failover.status,
     get premises() {
       return front.node?.premises ?? { config, light: undefined };

@@ -12,6 +12,7 @@ import { ownCommandPath } from './foreign/own-command.ts';
 import { FIRST_USABLE_HEIGHT } from './foreign/shared-chain.ts';
 import { layoutOf } from './layout.ts';
 import { Links } from './links/links.ts';
+import { lndFlagsFor } from './lnd-api.ts';
 import { NodeProcess } from './node-process.ts';
 import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
@@ -63,6 +64,8 @@ export interface ClusterStart {
   readonly chainBackend?: ChainBackend | undefined;
   /** The rules of the embedded chain's mempool. */
   readonly mempool?: MempoolKind | undefined;
+  /** True to have Runnel's nodes serve lnd's API. */
+  readonly lndApi?: boolean | undefined;
   readonly onStarted?: (name: string) => void;
 }
 
@@ -74,6 +77,7 @@ export async function startCluster({
   flags = [],
   chainBackend,
   mempool,
+  lndApi = false,
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
   const listed = layoutOf(settings).nodes;
@@ -129,7 +133,9 @@ export async function startCluster({
     const { name, implementation } = given;
     if (implementation !== undefined && !isMixed) throw notMixed(implementation);
     const own = ['--nwc-relays', nostrRelay, ...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
-    const options = { ...optionsOf(name, ownPort), ...ports, implementation, alias, flags: own };
+    const servesLnd = lndApi && implementation === undefined;
+    if (servesLnd) own.push(...(await lndFlagsFor(state.dataDir(name))));
+    const options = { ...optionsOf(name, ownPort), ...ports, implementation, alias, servesLnd, flags: own };
     const node = await NodeProcess.start(group, options);
     try {
       if (implementation === undefined) await tower?.watchFor(node);

@@ -6,6 +6,7 @@ import type { Implementation } from './choices.ts';
 import { DaemonProcess, type ApiPlace, type DaemonOptions } from './daemon-process.ts';
 import { programFlags } from './foreign/mixed.ts';
 import { detoursPath } from './links/link-end.ts';
+import { readLndDetails, type LndDetails } from './lnd-api.ts';
 import { endRestore, restoreFlags } from './lost-database.ts';
 import type { NodeState } from './node-life.ts';
 import type { ProcessGroup } from './process.ts';
@@ -17,6 +18,8 @@ export interface NodeProcessOptions extends DaemonOptions {
   readonly flags?: readonly string[];
   /** A standby has the alias of its node. By default the alias is the name. */
   readonly alias?: string | undefined;
+  /** True if the flags turn lnd's API on. */
+  readonly servesLnd?: boolean;
 }
 
 export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
@@ -105,6 +108,11 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
       this.#listeners.delete(listener);
       end();
     };
+  }
+
+  /** Where programs for lnd reach the node, if it serves their API. */
+  get lnd(): LndDetails | undefined {
+    return this.options.servesLnd === true ? readLndDetails(this.#leader.options.dataDir) : undefined;
   }
 
   /** Undefined for a node of Runnel. */

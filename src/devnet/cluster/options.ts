@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly tower: boolean;
   /** True to give the first node a log in PostgreSQL and a standby. */
   readonly standby?: boolean;
+  /** True to have the nodes serve lnd's API. */
+  readonly lndApi?: boolean;
   readonly dashboard: boolean;
   /** The dashboard's port; any free port if undefined. */
   readonly dashboardPort?: number;
@@ -76,6 +78,7 @@ Examples:
   $ ${program} --keep ~/mesh            # the next run continues with the same nodes and channels
   $ ${program} --tower                  # let a node cheat in the browser, and watch the tower punish it
   $ ${program} --standby                # kill alice, and watch her standby take over
+  $ ${program} --lnd-api                # for lncli, LNbits, Ride The Lightning and ln-service
   $ ${program} --check --json`;
 
 /** Makes the command. `program` is how the user calls it: `scripts/cluster` or `runnel cluster`. */
@@ -174,6 +177,7 @@ export function createClusterCommand(program: string): Command {
       '--standby',
       'Run a PostgreSQL with a replica, and a standby for alice; --check kills her leader under traffic',
     )
+    .option('--lnd-api', "Serve lnd's gRPC and REST API on every node, for lncli and other programs written for lnd")
     .option(
       '--dashboard-port <port>',
       'Port of the dashboard, which shows all nodes (default: any free port)',

@@ -198,6 +198,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     settings,
     apiPorts: apiPortsOf(options, count + 1),
     flags,
+    lndApi: options.lndApi,
     chainBackend: options.chainBackend,
     mempool: options.mempool,
     onStarted: (name) => progress.say(`${name} is up`),

@@ -3,6 +3,7 @@ import type { Client } from '../../sdk/client/client.ts';
 import type { ChainCommands } from './chain-commands.ts';
 import type { HoldCommands } from './hold-commands.ts';
 import type { LinkCommands } from './link-commands.ts';
+import type { LndAccess } from './lnd-access.ts';
 import type { TopologyCommands } from './topology-commands.ts';
 
 /** A node's typed client, with what an app in another language needs to reach the same API. */
@@ -11,6 +12,8 @@ export interface TestNode extends Client {
   readonly nodeId: string;
   readonly url: string;
   readonly token: string;
+  /** lnd's API of the node. It stays the same through restarts and reverts. */
+  readonly lnd: LndAccess;
 }
 
 /** A method takes a node by its name, or as the mesh gave it. */

@@ -26,6 +26,7 @@ export {
 export type { RateFunction, RateOptions } from '../../daemon/config/rate-functions.ts';
 export type { ChainStatus } from '../cluster/chain/inputs.ts';
 export type { HoldTerms } from './hold-commands.ts';
+export type { LndAccess } from './lnd-access.ts';
 export { MeshError } from './mesh-error.ts';
 export type { ScenarioInput } from './scenarios/scenario.ts';
 export type { MeshWith, NamesOf } from './named-nodes.ts';
@@ -49,6 +50,8 @@ export interface MeshOptions extends TopologyInput {
   readonly processes?: boolean | undefined;
   /** A mesh on processes can run on a real bitcoind: RUNNEL_BITCOIND, or one on the PATH. */
   readonly chain?: ChainKind | undefined;
+  /** On processes, the nodes serve lnd's API (`node.lnd`) only with this. In one process they always do. */
+  readonly lndApi?: boolean | undefined;
   /** With `cluster`, the embedded chain has the mempool rules of Bitcoin Core 31. The default is those of Core 29. */
   readonly mempool?: MempoolKind | undefined;
 }
@@ -72,7 +75,13 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
     const { savedMesh } = await import('../cluster/snapshots/unpack.ts');
     const start = 'chain' in origin ? savedMesh(from ?? '', origin) : origin;
     return withNamedNodes(
-      await startOnProcesses(start, { seed, chain: options.chain, mempool, flags: rateFlags(options.rates) }),
+      await startOnProcesses(start, {
+        seed,
+        chain: options.chain,
+        mempool,
+        lndApi: options.lndApi,
+        flags: rateFlags(options.rates),
+      }),
     );
   }
   const host: HostOptions = {
@@ -99,6 +108,7 @@ const OPTIONS: Record<keyof MeshOptions, true> = {
   chain: true,
   rates: true,
   mempool: true,
+  lndApi: true,
 };
 
 /** Plain JavaScript has no compiler to find a misspelt option. */

@@ -36,7 +36,7 @@ export type Api = Answers<Contract>;
 /** The part of the API that a daemon's tower implements. */
 export type TowerApi = Answers<typeof contracts.tower.methods>;
 /** The part of the API that a node with all features implements. */
-export type NodeApi = CoreApi & Omit<Api, keyof CoreContract | keyof TowerApi>;
+export type NodeApi = CoreApi & Omit<Api, keyof CoreContract | keyof TowerApi | keyof typeof contracts.lnd.methods>;
 
 /** The features' tables of `runneld.toml`. */
 export const featureSettings: All<Declared<'settings'>> = joined('table of settings', declared('settings'));

@@ -7,8 +7,9 @@ import type { Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import type { Hangup } from '../../common/hangup.ts';
 import type { Node } from '../../node/node.ts';
+import type { Macaroons } from './macaroons.ts';
 
-export type Ask = <Name extends keyof NodeApi & keyof CoreContract>(
+export type Ask = <Name extends Exclude<keyof NodeApi, 'getinfo'>>(
   name: Name,
   input: z.input<CoreContract[Name]['input']>,
 ) => Promise<Output<Name>>;
@@ -21,6 +22,9 @@ export interface Call {
   readonly caller: Token | undefined;
   /** Announced when the call ends, for whatever reason. */
   readonly hangup: Hangup;
+  /** Resolves once the node takes part in its networks. */
+  readonly up: Promise<void>;
+  readonly macaroons: Macaroons;
   /** Calls Runnel's own API with the caller's token. The input is JSON, so amounts are strings. */
   readonly ask: Ask;
   /** Like `ask`, but does not wait for the end of the payment that the method starts. */

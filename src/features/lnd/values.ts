@@ -10,6 +10,8 @@ export const chanIdOf = (shortChannelId: string | undefined): bigint =>
 
 export const shortChannelIdOf = (chanId: bigint): string => formatScid(chanId);
 
+export const networkOf = (chainName: string): string => ({ main: 'mainnet', test: 'testnet' })[chainName] ?? chainName;
+
 export const secondsOf = (timeMs: number | undefined): bigint => BigInt(Math.floor((timeMs ?? 0) / 1_000));
 
 export const nanosecondsOf = (timeMs: number | undefined): bigint => BigInt(Math.floor(timeMs ?? 0)) * 1_000_000n;

@@ -1,21 +1,14 @@
 /** The commands for the connections of wallet apps. */
 import { commands } from '../../cli/command.ts';
-import { satCell } from '../../cli/render/cells.ts';
-import { renderTokens } from '../../cli/render/tokens.ts';
+import { allowanceText, renderTokens } from '../../cli/render/tokens.ts';
 import { harmless, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 function renderNewNwc({ uri, name, can, budget, relays }: Output<'createnwc'>): string {
-  const period = budget?.per === 'total' ? 'in total' : `per ${budget?.per}`;
-  const words: Readonly<Record<string, string>> = {
-    read: 'see all transactions',
-    invoice: 'receive',
-    pay: `spend ${satCell(budget?.budgetSat)} ${period}`,
-  };
   return [
     uri,
     '',
-    `The connection ${name} may ${can.map((right) => words[right]).join(' and ')}.`,
+    `The connection ${name} may ${allowanceText({ can, budget })}.`,
     'Paste it into the app, or scan its code. Keep it secret: it is not shown again.',
     ...relays.filter(({ connected }) => !connected).map(({ url, problem }) => `${url} does not work now: ${problem}.`),
   ]

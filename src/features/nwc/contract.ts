@@ -25,7 +25,7 @@ export const relayUrl = z
   });
 
 const connection = token
-  .omit({ topics: true })
+  .omit({ topics: true, fullAccess: true })
   .extend({
     walletPubkey: hash32.meta({ description: 'Nostr public key that the node uses for this connection' }),
     relays: z.array(

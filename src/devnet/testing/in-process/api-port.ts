@@ -1,8 +1,12 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { LndPort } from './lnd-port.ts';
 import type { NodeLife } from './node-life.ts';
 
 type Accept = (socket: Socket) => void;
+
+/** The first byte of a TLS handshake, with which no request of HTTP begins. */
+const TLS_HANDSHAKE = 22;
 
 /**
  * Holds a node's port through all its processes, so that its URL stays. A process gets its HTTP server only with its
@@ -15,11 +19,13 @@ export class ApiPort {
   readonly #lifeNow: () => NodeLife | undefined;
   /** Resolves when the system has given a free port. */
   readonly opened = this.#open();
+  readonly lnd: LndPort;
   port = 0;
 
   /** `lifeNow` returns undefined while the node is down. */
   constructor(token: string, lifeNow: () => NodeLife | undefined) {
     this.#token = token;
+    this.lnd = new LndPort(token, this);
     this.#lifeNow = lifeNow;
   }
 
@@ -47,6 +53,14 @@ export class ApiPort {
       'close',
       life.onEnd(() => socket.destroy()),
     );
+    await new Promise((resolve) => socket.once('readable', resolve));
+    const first = socket.read() as Buffer | null;
+    if (first === null) return void socket.destroy();
+    socket.unshift(first);
+    if (first[0] === TLS_HANDSHAKE) {
+      const accept = await this.lnd.acceptorFor(life);
+      return socket.destroyed ? undefined : accept(socket);
+    }
     const server = this.#servers.get(life) ?? this.#serve(life);
     this.#servers.set(life, server);
     const accept = await server;

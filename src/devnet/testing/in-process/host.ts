@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { imageOf } from '../../../adapters/sqlite/database-image.ts';
 import { ConnectionError } from '../../../api/errors.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
+import { withLndAccess } from '../lnd-access.ts';
 import { MeshError } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
 import { Mesh, type MeshOptions } from '../simulated/mesh.ts';
@@ -304,13 +305,8 @@ class Member {
       const hint = `mesh.restart('${this.#name}') starts it, unless it was removed or the mesh has stopped`;
       throw new ConnectionError('unreachable', url, `no node answers at ${url}: ${this.#name} is down`, { hint });
     };
-    return (this.#client ??= {
-      ...directClient(url, lifeNow),
-      name: this.#name,
-      nodeId: this.#nodeId,
-      url,
-      token: this.#token,
-    });
+    const facts = { name: this.#name, nodeId: this.#nodeId, url, token: this.#token };
+    return (this.#client ??= withLndAccess({ ...directClient(url, lifeNow), ...facts }, () => this.#port.lnd.access));
   }
 
   close(): Promise<void> {

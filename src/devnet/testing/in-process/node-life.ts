@@ -4,10 +4,11 @@ import { ApiError, ConnectionError } from '../../../api/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { apiOf } from '../../../daemon/daemon-api.ts';
 import { noTowerApi } from '../../../daemon/tower-api.ts';
-import { contract, type Contract, type MethodName } from '../../../features/all/contract.ts';
+import { contract, type Api, type Contract, type MethodName } from '../../../features/all/contract.ts';
 import { nodeApi, type Node } from '../../../features/all/node.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
+import type { LndPort } from './lnd-port.ts';
 import type { Pace } from './pace.ts';
 import { platform } from './platform.ts';
 
@@ -22,6 +23,7 @@ export interface World<Mover = Pace> {
 /** Answers the API of one process of a simulated node, to the typed client and over HTTP alike. */
 export class NodeLife {
   readonly node: Node;
+  readonly api: Api;
   readonly logger: Logger;
   readonly pace: Pick<Pace, 'quiet' | 'beginWaiting'>;
   readonly #simulated: MeshNode;
@@ -33,7 +35,7 @@ export class NodeLife {
   constructor(
     { simulation, pace }: World<NodeLife['pace']>,
     simulated: MeshNode,
-    { port, url }: { port: number; url: string },
+    { port, url, lnd }: { port: number; url: string; lnd?: Pick<LndPort, 'createMacaroon'> },
   ) {
     this.node = simulated.node;
     this.pace = pace;
@@ -42,22 +44,27 @@ export class NodeLife {
     this.#url = url;
     const { events, clock, logger } = this.node.options;
     this.logger = Object.assign(logger, { level: 'debug' });
-    const api = apiOf(
+    this.api = apiOf(
       { api: { ...nodeApi(this.node), ...noTowerApi }, startup: async () => undefined },
       {
         version,
         logger,
         examine: platform.examine,
+        createmacaroon: lnd && ((input) => lnd.createMacaroon(this, input)),
         setLogLevel: (level) => void (logger.level = level),
         place: () => ({ apiPort: port }),
         stop: () => void this.#stopAfterAnswer(),
       },
     );
-    this.#answerer = new Answerer(contract, api, events, clock);
+    this.#answerer = new Answerer(contract, this.api, events, clock);
   }
 
   get isOver(): boolean {
     return !this.#simulated.isUp || this.#simulated.node !== this.node;
+  }
+
+  get isReady(): boolean {
+    return !this.isOver && this.#simulated.isReady;
   }
 
   /** Calls the listener when the process ends, unless the result is called before. */

@@ -20,11 +20,24 @@ const refuse = (what: string) => (): never => {
   });
 };
 
+const noLnd = refuse("serve lnd's API");
+
 /** In a browser's worker a mesh has neither sockets nor files. Its nodes answer their typed clients only. */
 export const platform: Platform = {
   load: () => (loading ??= load()),
   newToken: () => '',
-  openPort: () => ({ opened: Promise.resolve(), port: 0, url: 'this page', close: async () => {} }),
+  openPort: () => ({
+    opened: Promise.resolve(),
+    port: 0,
+    url: 'this page',
+    close: async () => {},
+    lnd: {
+      get access() {
+        return noLnd();
+      },
+      createMacaroon: noLnd,
+    },
+  }),
   nostr: () => undefined,
   webhookSender: () => async () => ({ error: 'a node in a browser sends no requests' }),
   examine: refuse('examine its machine'),

@@ -6,6 +6,7 @@ import type { WebhookSender } from '../../../features/webhooks/webhook-sender.ts
 import { writeTopology } from '../../topology/file.ts';
 import { writeMeshFile } from '../mesh-file.ts';
 import { ApiPort } from './api-port.ts';
+import type { LndPort } from './lnd-port.ts';
 import type { NodeLife } from './node-life.ts';
 import { MeshNostr } from './nostr.ts';
 import type { Pace } from './pace.ts';
@@ -36,7 +37,10 @@ export interface Platform {
   /** Resolves when nodes can be made. */
   load(): Promise<void>;
   newToken(): string;
-  openPort(token: string, lifeNow: () => NodeLife | undefined): Pick<ApiPort, 'opened' | 'port' | 'url' | 'close'>;
+  openPort(
+    token: string,
+    lifeNow: () => NodeLife | undefined,
+  ): Pick<ApiPort, 'opened' | 'port' | 'url' | 'close'> & { readonly lnd: Pick<LndPort, 'access' | 'createMacaroon'> };
   nostr(paceNow: () => Pace): MeshNostr | undefined;
   readonly webhookSender: typeof meshSender;
   readonly examine: typeof examine;

@@ -20,6 +20,7 @@ import { nodesOf, unpack, type SavedMesh } from '../../cluster/snapshots/unpack.
 import { StateFolder } from '../../cluster/state.ts';
 import { Traffic } from '../../cluster/traffic.ts';
 import type { Topology } from '../../topology/topology.ts';
+import { withLndAccess, type LndAccess } from '../lnd-access.ts';
 import { MeshError } from '../mesh-error.ts';
 import { HashSeeded } from '../seeded.ts';
 import { Story } from '../simulated/story.ts';
@@ -30,6 +31,7 @@ export interface ProcessOptions {
   /** The default is the embedded chain, or a bitcoind if another implementation takes part. */
   readonly chain: ChainKind | undefined;
   readonly mempool?: MempoolKind | undefined;
+  readonly lndApi?: boolean | undefined;
   /** Further flags for the nodes' daemons. */
   readonly flags?: readonly string[];
 }
@@ -104,7 +106,9 @@ export class ProcessHost {
       const names = all.map((each) => each.name).join(', ');
       throw new MeshError('node_unknown', `the mesh has no node ${name}: it has ${names}`);
     }
-    const client = this.#clients.get(daemon) ?? { ...createClient(daemon.api), ...daemon.api, name, nodeId: daemon.id };
+    const client =
+      this.#clients.get(daemon) ??
+      withLndAccess({ ...createClient(daemon.api), ...daemon.api, name, nodeId: daemon.id }, () => lndAccessOf(daemon));
     this.#clients.set(daemon, client);
     return client;
   }
@@ -125,7 +129,7 @@ export class ProcessHost {
   async #bringUp(
     origin: Topology | SavedMesh,
     chain: ChainKind,
-    { flags = [], mempool }: ProcessOptions,
+    { flags = [], mempool, lndApi }: ProcessOptions,
   ): Promise<void> {
     const { seed, state } = this;
     const group = this.#group;
@@ -134,7 +138,7 @@ export class ProcessHost {
     const settings = { nodes: layout.nodes.length, topology: 'mesh', layout, seed, chain, ports } as const;
     state.save(settings);
     if ('image' in origin) await unpack(origin, { group, state, kind: chain, mempool });
-    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags, mempool }));
+    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags, mempool, lndApi }));
     const traffic = (this.#traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`)));
     traffic.follow(layout);
     const dashboard = (this.#dashboard = await startDashboard({
@@ -175,4 +179,11 @@ export class ProcessHost {
     if (part !== undefined && this.#stopped === undefined) return part;
     throw new MeshError('mesh_stopped', 'this mesh has stopped: start another with startMesh');
   }
+}
+
+function lndAccessOf({ name, lnd }: NodeProcess): LndAccess {
+  if (lnd === undefined)
+    throw new MeshError('lnd_api_off', `${name} does not serve lnd's API: on processes, start with { lndApi: true }`);
+  const cert = Buffer.from(lnd.cert.hex, 'hex').toString('base64');
+  return { socket: lnd.grpc, rest: lnd.rest, cert, macaroon: lnd.macaroons.admin.hex };
 }

@@ -1,5 +1,6 @@
 /** Gives a mesh whose nodes fail their apps as nodes in production do. */
 import { createClient } from '../../../sdk/client/client.ts';
+import { withLndAccess } from '../lnd-access.ts';
 import type { TestMesh, TestNode } from '../test-mesh.ts';
 import { FaultDice, planOf, type FaultPlan, type Unreliable } from './faults.ts';
 import { NodeFaults } from './node-faults.ts';
@@ -102,7 +103,8 @@ export class UnreliableMesh {
     });
     const proxy = await startProxy(node.url, faults);
     const { url } = proxy;
-    this.#fronts.set(name, { faults, proxy, node: { ...createClient({ url, token }), name, nodeId, url, token } });
+    const client = { ...createClient({ url, token }), name, nodeId, url, token };
+    this.#fronts.set(name, { faults, proxy, node: withLndAccess(client, () => node.lnd) });
   }
 
   #meshLines(): string[] {

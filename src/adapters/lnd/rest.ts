@@ -1,0 +1,85 @@
+/** Serves lnd's REST API, and its streams over WebSocket. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { WebSocketServer, type WebSocket } from 'ws';
+import { REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
+import { Hangup } from '../../common/hangup.ts';
+import { MAX_REQUEST_BYTES } from '../../features/lnd/limits.ts';
+import * as mapping from '../../features/lnd/serving/rest-mapping.ts';
+import type { StatusError } from '../../features/lnd/status.ts';
+import { dropIfStalled, readBody, tooLate, type Host } from './transport.ts';
+
+const MACAROON_HEADER = 'grpc-metadata-macaroon';
+/** A browser can set no header of a WebSocket, so it names the macaroon as a subprotocol. */
+const MACAROON_PROTOCOL = /^Grpc-Metadata-Macaroon\+(\w+)/i;
+
+const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: MAX_REQUEST_BYTES });
+
+/** The request of a WebSocket is always a GET, so its query names the route's own method. */
+function callOf({ method = '', url = '' }: IncomingMessage, isWebSocket: boolean): mapping.RestCall | StatusError {
+  const [path = '', search] = url.split(/\?(.*)/s);
+  const query = new URLSearchParams(search);
+  const verb = isWebSocket ? (query.get('method')?.toUpperCase() ?? method) : method;
+  if (isWebSocket) query.delete('method');
+  try {
+    return mapping.restCallOf(verb, path, query);
+  } catch (error) {
+    return error as StatusError;
+  }
+}
+
+export async function answerRest(host: Host, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const hangup = new Hangup();
+  response.setHeader('content-type', 'application/json').once('close', () => hangup.announce());
+  const call = callOf(request, false);
+  const served = call instanceof Error ? undefined : call.served;
+  const lineEnd = served?.method.methodKind === 'server_streaming' ? '\n' : '';
+  const error =
+    call instanceof Error
+      ? call
+      : await host.serve(call.served, request.socket, {
+          macaroon: (request.headers[MACAROON_HEADER] ?? request.headers.macaroon)?.toString(),
+          hangup,
+          read: async () => mapping.requestOf(call, (await readBody(request, hangup)).toString()),
+          send: async (message) => {
+            const bytes = Buffer.from(mapping.responseText(call.served, message) + lineEnd);
+            host.output.requireRoom(bytes);
+            await host.output.write(response, bytes);
+          },
+        });
+  if (error !== undefined && !response.headersSent) response.statusCode = mapping.httpStatusOf(error);
+  response.end(error === undefined ? '' : mapping.errorText(served, error) + lineEnd);
+  dropIfStalled(response);
+}
+
+export function answerWebSocket(host: Host, request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  sockets.handleUpgrade(request, socket, head, async (webSocket) => {
+    const hangup = new Hangup();
+    webSocket.on('error', () => {}).once('close', () => hangup.announce());
+    const call = callOf(request, true);
+    const named = MACAROON_PROTOCOL.exec(request.headers['sec-websocket-protocol'] ?? '')?.[1];
+    const error =
+      call instanceof Error
+        ? call
+        : await host.serve(call.served, request.socket, {
+            macaroon: named ?? request.headers[MACAROON_HEADER]?.toString(),
+            hangup,
+            read: async () => mapping.requestOf(call, call.hasBody ? await firstMessage(webSocket, hangup) : ''),
+            send: async (message) => {
+              const bytes = Buffer.from(mapping.responseText(call.served, message));
+              host.output.requireRoom(bytes);
+              await host.output.write(socket, bytes, (chunk, fin) => webSocket.send(chunk, { binary: false, fin }));
+            },
+          });
+    if (error !== undefined) webSocket.send(mapping.errorText(call instanceof Error ? undefined : call.served, error));
+    webSocket.close(1000);
+  });
+}
+
+function firstMessage(webSocket: WebSocket, hangup: Hangup): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(tooLate()), REQUEST_TIMEOUT_MS);
+    hangup.listeners.add(() => clearTimeout(timer));
+    webSocket.once('message', (data: Buffer) => resolve(data.toString()));
+  });
+}

@@ -1,0 +1,104 @@
+/** The settings of lnd's API, and the method that gives its clients a macaroon. */
+import { z } from 'zod';
+import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { period, token, tokenName } from '../../api/contract/tokens.ts';
+import { hex, integer, sat } from '../../api/fields.ts';
+import { method } from '../../api/method.ts';
+import { hostOrIp, list, type Tables } from '../../api/setting-values.ts';
+
+export const methods = {
+  createmacaroon: method({
+    summary: "Create a macaroon with a budget, for an app that uses lnd's API",
+    description:
+      'Scan the QR code with the app, or paste the `lndconnect:` link. Anyone who has the link can spend the budget. ' +
+      'Without a budget, the app cannot pay. `runnel token list` shows what it has spent, and `runnel token revoke` ' +
+      'ends the macaroon.',
+    http: { method: 'POST', path: '/v1/lnd/macaroons', onlyReads: false, needsChain: false },
+    notInPlayground: "serve lnd's API",
+    needs: 'all',
+    input: z
+      .strictObject({
+        name: tokenName
+          .optional()
+          .meta({ description: 'Name of its token, such as `phone` (default: lnd and a number)' }),
+        budgetSat: sat.optional().meta({ description: 'Maximum that the app may spend in the period, fees included' }),
+        per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
+        can: z
+          .array(z.enum(['read', 'invoice', 'pay']))
+          .min(1)
+          .optional()
+          .meta({
+            description: 'Permissions, separated by commas (default: read, invoice, and pay if a budget is set)',
+          }),
+        expirySeconds: integer(1, 3_153_600_000)
+          .optional()
+          .meta({ description: 'Time until the macaroon expires, such as 30d, 12h or seconds (default: never)' }),
+        host: hostOrIp
+          .optional()
+          .meta({ description: 'Host in the link (default: the first of lnd.names, or the address of the port)' }),
+        grpc: z.boolean().optional().meta({ description: 'Link to the gRPC port rather than to the REST port' }),
+      })
+      .refine(({ can, budgetSat }) => can === undefined || can.includes('pay') === (budgetSat !== undefined), {
+        error: 'required with the `pay` permission, and not allowed without it',
+        path: ['budgetSat'],
+      })
+      .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
+        error: 'expected together with a budget',
+        path: ['per'],
+      }),
+    output: token.omit({ topics: true, fullAccess: true }).extend({
+      macaroon: hex.meta({ description: 'The macaroon: keep it secret' }),
+      uri: z.string().meta({ description: '`lndconnect:` link with the address, the certificate and the macaroon' }),
+    }),
+    cli: {
+      args: ['name'],
+      verb: 'lnd create',
+      qr: 'uri',
+      writesFile: 'uri',
+      flags: { can: '--can <rights>', budgetSat: '--budget-sat <sat>', expirySeconds: '--expiry <time>' },
+      example: 'runnel lnd create phone --budget-sat 10000 --per day',
+    },
+    example: {
+      input: { name: 'phone', budgetSat: '10000', per: 'day' },
+      output: {
+        id: 4,
+        name: 'phone',
+        can: ['read', 'invoice', 'pay'],
+        budget: { budgetSat: '10000', per: 'day', spentMsat: '0', leftMsat: '10000000' },
+        createdAt: 1_795_000_000,
+        expired: false,
+        macaroon: '0201036c6e64',
+        uri: 'lndconnect://127.0.0.1:8080?cert=MIIB&macaroon=AgEDbG5k',
+      },
+    },
+  }),
+};
+
+/** A port alone means loopback. */
+const listen = z
+  .union([z.string(), z.int()], { error: 'expected a port, or host:port' })
+  .transform((value, context) => {
+    const text = /^\d+$/.test(String(value)) ? `127.0.0.1:${value}` : String(value);
+    if (fromHostPort(text) !== undefined) return text;
+    context.issues.push({ code: 'custom', input: value, message: 'expected a port such as 10009, or host:port' });
+    return z.NEVER;
+  });
+
+export const settings = {
+  lnd: z
+    .strictObject({
+      grpcListen: listen
+        .optional()
+        .describe("Port of lnd's gRPC API on 127.0.0.1, such as 10009, or host:port (default: off)"),
+      restListen: listen
+        .optional()
+        .describe("Port of lnd's REST API on 127.0.0.1, such as 8080, or host:port (default: off)"),
+      names: list(hostOrIp, 64, 'node.example')
+        .default([])
+        .describe('Host names and IP addresses under which other machines reach these ports, for the TLS certificate'),
+    })
+    .describe('The API for programs that are written for lnd'),
+};
+
+export const servesLnd = ({ lnd }: Tables<typeof settings>): boolean =>
+  (lnd.grpcListen ?? lnd.restListen) !== undefined;

@@ -1,0 +1,21 @@
+/** Limits what the clients of lnd's API can make the node hold. */
+
+/** A request may have this many bytes, which is enough for a route query that excludes 2,000 pairs of nodes. */
+export const MAX_REQUEST_BYTES = 262_144;
+
+/** Each token may have this many calls and streams open, so that one client cannot lock out the others. */
+export const MAX_CALLS = { fullAccess: 4_096, restricted: 1_024, withoutMacaroon: 64 } as const;
+
+export const MAX_CONNECTIONS = 1_024;
+
+/** A stream fails if this many events wait for its client. */
+export const MAX_WAITING_EVENTS = 10_000;
+
+/** A response is written in chunks of this size, each only when the client has room for it. */
+export const CHUNK_BYTES = 65_536;
+
+/** While this many bytes of responses wait for their clients, a further response of more than one chunk is refused. */
+export const MAX_UNSENT_BYTES = 64 * 1_048_576;
+
+/** A call is dropped if its client has taken nothing of a waiting response for this long. */
+export const STALL_MS = 60_000;

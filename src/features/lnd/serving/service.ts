@@ -1,0 +1,221 @@
+/**
+ * Runs the calls of lnd's API for one node. Every transport ends here, so these rules hold for all of them:
+ *
+ * - A call needs lnd's permissions in its macaroon, and Runnel's rights in the macaroon's token.
+ * - No field of a request is ignored.
+ * - No message and no error leaves before the node's gate lets it, and no message after the token's end.
+ */
+import { create, type DescMethod, type Message } from '@bufbuild/protobuf';
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { Answerer } from '../../../api/answerer.ts';
+import { coreContract, type CoreContract, type NodeApi } from '../../../api/contract.ts';
+import { answerTo } from '../../../api/error-answer.ts';
+import { errorKinds } from '../../../api/errors.ts';
+import { isAllowed } from '../../../api/rights.ts';
+import type { Token } from '../../../api/tokens/token.ts';
+import { Hangup } from '../../../common/hangup.ts';
+import { GateClosedError } from '../../../common/runtime/gate.ts';
+import type { Node } from '../../../node/node.ts';
+import { allowOnly } from '../fields.ts';
+import { MAX_CALLS } from '../limits.ts';
+import { Macaroons } from '../macaroons.ts';
+import type { Ask, Call, Served } from '../method.ts';
+import { Code, failure, StatusError } from '../status.ts';
+import { EventFeeds } from './event-feeds.ts';
+
+/** An idle stream ends at most this long after its token was revoked. */
+const SWEEP_MS = 5_000;
+
+export interface ServiceOptions {
+  readonly node: Node;
+  readonly api: NodeApi;
+  /** Resolves once the node takes part in its networks. */
+  readonly up: Promise<void>;
+  /** The key of a test mesh's own macaroon: see `ownerMacaroon`. */
+  readonly ownerKey?: Uint8Array;
+  /** A test mesh moves its clock while a call is open, and answers only when it is quiet. */
+  readonly pace?: { beginWaiting(): () => void; quiet(): Promise<void> };
+}
+
+/** One call as its transport sees it. */
+export interface Exchange {
+  /** In hex. */
+  readonly macaroon: string | undefined;
+  /** The transport announces this when the client has gone. */
+  readonly hangup: Hangup;
+  /** Throws unless the call meets this condition, which a holder has added to the macaroon. */
+  checkCaveat(caveat: string): void;
+  /** Is called only once the macaroon is accepted, so that an unknown client can make the node hold no request. */
+  read(): Promise<Message>;
+  /** Resolves when the client has room for another message. */
+  send(response: Message): Promise<void>;
+}
+
+type Table = Omit<CoreContract, 'getinfo' | Exclude<keyof CoreContract, keyof NodeApi>>;
+
+export const pathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`;
+
+export class LndService {
+  readonly macaroons: Macaroons;
+  readonly node: Node;
+  readonly #options: ServiceOptions;
+  readonly #answerer: Answerer<Table>;
+  readonly #feeds: EventFeeds;
+  /** For a caller that has gone, a method returns its payment as soon as the payment has started. */
+  readonly #gone = new Hangup();
+  /** The open calls by their tokens. Each function ends one with an error. */
+  readonly #open = new Map<number | 'owner' | 'nobody', Set<(error: unknown) => void>>();
+  #isClosed = false;
+
+  constructor(options: ServiceOptions) {
+    const { node, api, ownerKey } = (this.#options = options);
+    this.node = node;
+    this.macaroons = new Macaroons(node, ownerKey);
+    this.#answerer = new Answerer<Table>(coreContract, api, node.options.events, node.options.clock);
+    this.#feeds = new EventFeeds(node.options.events);
+    this.#gone.announce();
+    node.tasks.repeat(SWEEP_MS, () => this.#endRevoked());
+  }
+
+  /** Resolves when the call has ended well. Rejects with a `StatusError`. */
+  async serve(served: Served, exchange: Exchange): Promise<void> {
+    const { gate } = this.node;
+    try {
+      if (this.#isClosed) throw stopping();
+      const token = this.#authorize(served, exchange);
+      await this.#whileOpen(served, token, (hangup) => this.#run(served, exchange, token, hangup), exchange.hangup);
+    } catch (error) {
+      // An error can reveal a commit too.
+      const reason =
+        gate.isOpen || this.#isClosed
+          ? error
+          : await gate.passed().then(
+              () => error,
+              (closed) => closed,
+            );
+      throw this.#statusOf(reason);
+    }
+  }
+
+  /** Ends all calls with UNAVAILABLE. Payments go on. */
+  close(): void {
+    this.#isClosed = true;
+    for (const calls of this.#open.values()) for (const end of calls) end(stopping());
+    this.#feeds.close();
+    this.#answerer.close();
+  }
+
+  /** Returns undefined for a mesh's own macaroon, and for a call that needs none. */
+  #authorize({ method, permissions, needs }: Served, exchange: Exchange): Token | undefined {
+    if (permissions === undefined) return undefined;
+    if (exchange.macaroon === undefined) throw failure('expected 1 macaroon, got 0');
+    const claim = this.macaroons.verify(exchange.macaroon);
+    const token = claim.tokenId === undefined ? undefined : this.node.tokens.valid(claim.tokenId);
+    for (const caveat of claim.caveats) exchange.checkCaveat(caveat);
+    const isNamed =
+      permissions.every((each) => claim.permissions.has(each)) || claim.permissions.has(`uri:${pathOf(method)}`);
+    if (!isNamed || !isAllowed(callerOf(token), needs)) throw failure('permission denied');
+    return token;
+  }
+
+  /** Counts the call against its token's limit while it runs. */
+  async #whileOpen(served: Served, token: Token | undefined, run: (hangup: Hangup) => Promise<void>, left: Hangup) {
+    const holder = token?.id ?? (served.permissions === undefined ? 'nobody' : 'owner');
+    const limit = MAX_CALLS[holder === 'nobody' ? 'withoutMacaroon' : callerOf(token) ? 'restricted' : 'fullAccess'];
+    const open = this.#open.get(holder) ?? new Set();
+    if (open.size >= limit)
+      throw new StatusError(
+        Code.resourceExhausted,
+        `this client has ${limit} calls open: end some before it opens more`,
+      );
+    const hangup = new Hangup();
+    const endWaiting = this.#options.pace?.beginWaiting();
+    let end!: (error: unknown) => void;
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.#open.set(holder, open.add((end = reject)));
+        left.listeners.add(resolve);
+        run(hangup).then(resolve, reject);
+      });
+    } finally {
+      open.delete(end);
+      hangup.announce();
+      endWaiting?.();
+    }
+  }
+
+  async #run(served: Served, exchange: Exchange, token: Token | undefined, hangup: Hangup): Promise<void> {
+    const { node, pace, up } = this.#options;
+    const request = withRemoved(served, await exchange.read());
+    allowOnly(served.method.input, request, served.fields as never[]);
+    const caller = callerOf(token);
+    const requireValid = (): void => void (token && node.tokens.valid(token.id));
+    const asking = (hangup: Hangup): Ask =>
+      (async (name, json) => {
+        requireValid();
+        return this.#answerer.run({ name, json, caller, hangup });
+      }) as Ask;
+    const call: Call = {
+      node,
+      caller,
+      hangup,
+      up,
+      macaroons: this.macaroons,
+      ask: asking(hangup),
+      begin: asking(this.#gone),
+      events: (types) => this.#feeds.events(types, hangup) as never,
+      changes: (types, paymentHash = '') => this.#feeds.changes(types, paymentHash, hangup),
+    };
+    if (hangup.hasHappened) return;
+    requireValid();
+    const result = served.run(request as never, call);
+    for await (const response of Symbol.asyncIterator in result ? result : [result]) {
+      if (!node.gate.isOpen) await node.gate.passed();
+      if (pace !== undefined) await pace.quiet();
+      if (hangup.hasHappened) return;
+      requireValid();
+      await exchange.send(create(served.method.output, response as Message));
+    }
+  }
+
+  #endRevoked(): void {
+    for (const [holder, calls] of this.#open) {
+      try {
+        if (typeof holder === 'number') this.node.tokens.valid(holder);
+      } catch (error) {
+        for (const end of calls) end(error);
+      }
+    }
+  }
+
+  /** Never gives the codes 3, 7 or 16, which clients take as proof that a payment was not made. */
+  #statusOf(error: unknown): StatusError {
+    if (error instanceof StatusError) return error;
+    const { status, body } = answerTo(error, (bug) => this.node.options.logger.error({ err: bug }, 'internal error'));
+    const isUnavailable = error instanceof GateClosedError || (status === errorKinds.unavailable && isOwnState(error));
+    const message = body.hint === undefined ? body.message : `${body.message} (${body.hint})`;
+    return new StatusError(isUnavailable ? Code.unavailable : Code.unknown, message);
+  }
+}
+
+/** Clients take UNAVAILABLE to mean that the node itself cannot be reached, and not that one of its peers is offline. */
+const isOwnState = (error: unknown): boolean =>
+  error instanceof RunnelError && /^(node_(starting|stopping)|leadership_lost)$/.test(error.code);
+
+const callerOf = (token: Token | undefined): Token | undefined => (token?.hasFullAccess === true ? undefined : token);
+
+const stopping = (): StatusError => new StatusError(Code.unavailable, 'the node is stopping');
+
+/** Moves the values of fields that lnd has removed to the fields that have replaced them. */
+function withRemoved({ removed }: Served, request: Message): Message {
+  if (removed === undefined || request.$unknown === undefined) return request;
+  request.$unknown = request.$unknown.filter(({ no, wireType, data }) => {
+    const field = removed.find(({ number }) => number === no);
+    if (field === undefined || wireType !== WireType.Varint) return true;
+    const value = BigInt(new BinaryReader(data).uint64());
+    if (value !== 0n) (Reflect.get(request, field.replacedBy) as bigint[]).push(value);
+    return false;
+  });
+  return request;
+}
