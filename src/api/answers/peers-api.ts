@@ -25,14 +25,14 @@ export function peersApi(node: ApiNode): PeerMethods {
     };
   };
   return {
-    connect: async ({ nodeId: ref, address }) => {
+    connect: async ({ nodeId: ref, address, temporary }) => {
       const nodeId = findPeer(node, ref);
       if (nodeId === node.nodeId) throw new ApiError('invalid', 'peer_is_self', 'this is the node itself');
       const wasConnected = view(nodeId).connected;
       node.peers.admit(nodeId);
       await node.peers.connect(nodeId, address);
       if (ref.trim().toLowerCase() === nodeId) {
-        node.peers.name(nodeId, address);
+        if (temporary !== true) node.peers.name(nodeId, address);
         node.chosenPeers.add(nodeId);
       }
       const peer = view(nodeId);

@@ -37,7 +37,11 @@ export const peersMethods = {
       'An alias or id prefix is accepted only for existing peers and for nodes that have a channel with this node.',
     http: { method: 'POST', path: '/v1/peers', onlyReads: false, needsChain: true },
     needs: 'all',
-    input: z.strictObject({ nodeId: nodeRef, address: peerAddress.optional() }),
+    input: z.strictObject({
+      nodeId: nodeRef,
+      address: peerAddress.optional(),
+      temporary: z.boolean().optional().meta({ description: 'Do not make the connection persistent' }),
+    }),
     output: peer.extend({
       untriedAddress: z
         .string()
