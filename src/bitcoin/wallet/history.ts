@@ -134,6 +134,13 @@ export class WalletHistory {
     return this.#database.get<{ txid: DisplayTxid }>(sql, txid, outputIndex)?.txid;
   }
 
+  /** Returns the inputs of a transaction that spend the wallet's outputs, each as `<txid>:<output index>`. */
+  ownInputsOf(txid: DisplayTxid): Set<string> {
+    const sql = `SELECT spent_txid || ':' || spent_index AS outpoint FROM wallet_inputs i
+      JOIN wallet_outputs o ON o.txid = i.spent_txid AND o.output_index = i.spent_index WHERE i.txid = ?`;
+    return new Set(this.#database.all<{ outpoint: string }>(sql, txid).map(({ outpoint }) => outpoint));
+  }
+
   /** Returns the wallet's confirmed balance as of the block at `height`. */
   balanceSatAt(height: number): Sat {
     const sql = `SELECT SUM(amount_sat) AS coins_sat FROM wallet_transactions t JOIN wallet_outputs o USING (txid)

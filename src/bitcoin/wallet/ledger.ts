@@ -14,6 +14,7 @@ import type { WalletStore } from './store.ts';
  * transaction.
  */
 export class Ledger {
+  readonly listeners = new Set<(txid: DisplayTxid) => void>();
   readonly #store: WalletStore;
   readonly #reservations: ReservationStore;
   readonly #addresses: AddressBook;
@@ -158,6 +159,7 @@ export class Ledger {
       inputs,
       outputs,
     });
+    for (const listener of this.listeners) listener(transaction.getId());
     if (feeSat === undefined && outputs.length > 0) this.#parents.keep(transaction);
     for (const input of inputs) this.#reservations.unreserve(input);
     return outputs.map((output) => this.#addresses.markUsed(output)).includes(true);

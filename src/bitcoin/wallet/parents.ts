@@ -31,6 +31,17 @@ export class Parents {
     this.#database.run('INSERT OR IGNORE INTO wallet_parents (txid, raw) VALUES (?, ?)', transaction.getId(), raw);
   }
 
+  /** Returns what is stored of a transaction in the history. A third party's transaction lacks its witnesses. */
+  stored(txid: DisplayTxid): { transaction: Transaction | undefined; blockHeight: number | undefined } {
+    const row = this.#database.get<{ raw: Uint8Array | null; block_height: number | null }>(
+      `SELECT COALESCE(p.raw, t.raw) AS raw, t.block_height
+       FROM wallet_transactions t LEFT JOIN wallet_parents p ON p.txid = t.txid WHERE t.txid = ?`,
+      txid,
+    );
+    const transaction = row?.raw ? parentRows.ifSound(this.#database, { txid, raw: row.raw }) : undefined;
+    return { transaction, blockHeight: row?.block_height ?? undefined };
+  }
+
   /**
    * Returns the transaction that created a wallet UTXO. If we have not stored the transaction, fetches its block from
    * the chain backend. Rejects with a `WalletError` (`transaction_too_large` or `unknown_transaction`), or with the
@@ -38,13 +49,8 @@ export class Parents {
    */
   async find(hash: Txid, chain: Pick<Chain, 'blockAt' | 'follow'>): Promise<Uint8Array> {
     const txid = displayTxid(hash);
-    const row = this.#database.get<{ raw: Uint8Array | null; block_height: number | null }>(
-      `SELECT COALESCE(p.raw, t.raw) AS raw, t.block_height
-       FROM wallet_transactions t LEFT JOIN wallet_parents p ON p.txid = t.txid WHERE t.txid = ?`,
-      txid,
-    );
-    const kept = row?.raw ? parentRows.ifSound(this.#database, { txid, raw: row.raw }) : undefined;
-    const transaction = kept ?? (row?.block_height ? await fromBlock(txid, row.block_height, chain) : undefined);
+    const { transaction: kept, blockHeight } = this.stored(txid);
+    const transaction = kept ?? (blockHeight ? await fromBlock(txid, blockHeight, chain) : undefined);
     if (transaction === undefined)
       throw new WalletError('unknown_transaction', `the transaction ${txid} is no longer confirmed`, { txid });
     const raw = withoutWitnesses(transaction);

@@ -246,8 +246,11 @@ export class Wallet implements SweepWallet {
     return this.reserve.availableSat();
   }
 
-  listUnspent(): ListedUtxo[] {
-    return this.#utxoSet.all().map((utxo) => ({
+  /** The available UTXOs are neither reserved, frozen nor immature. */
+  listUnspent(which: 'all' | 'available' = 'all'): ListedUtxo[] {
+    const unconfirmed = (): Utxo[] => this.#utxoSet.free().filter(({ blockHeight }) => blockHeight === undefined);
+    const utxos = which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.confirmed(), ...unconfirmed()];
+    return utxos.map((utxo) => ({
       txid: utxo.txid,
       outputIndex: utxo.outputIndex,
       amountSat: utxo.amountSat,
@@ -256,6 +259,15 @@ export class Wallet implements SweepWallet {
       reserved: utxo.reference !== undefined,
       ...(utxo.isFrozen && { frozen: true }),
     }));
+  }
+
+  /**
+   * Tells the listener of each transaction that is added to the history or confirms, until the returned function is
+   * called. The database transaction may still be rolled back, so the listener must read the history afterwards.
+   */
+  watchHistory(listener: (txid: DisplayTxid) => void): () => void {
+    this.#ledger.listeners.add(listener);
+    return () => void this.#ledger.listeners.delete(listener);
   }
 
   /** Returns the history, latest first. */

@@ -1,4 +1,6 @@
 /** The one table of the calls that Runnel serves. */
+import { blockCalls } from './calls/blocks.ts';
+import { channelChangeCalls } from './calls/channels-changes.ts';
 import { channelCalls } from './calls/channels.ts';
 import { forwardingCalls } from './calls/forwarding.ts';
 import { graphCalls } from './calls/graph.ts';
@@ -14,6 +16,8 @@ export const calls: readonly Served[] = [
   ...invoiceCalls,
   ...paymentCalls,
   ...channelCalls,
+  ...channelChangeCalls,
+  ...blockCalls,
   ...peerCalls,
   ...walletCalls,
   ...graphCalls,

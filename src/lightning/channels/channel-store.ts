@@ -120,6 +120,13 @@ export class ChannelStore implements Journals {
     return this.#database.get<{ first_local_msat: Msat | null }>(sql, channelIndex)?.first_local_msat ?? undefined;
   }
 
+  /** Returns `firstLocalMsat` of all channels that have it, by channel index. */
+  firstLocalMsats(): Map<number, Msat> {
+    const sql = 'SELECT channel_index, first_local_msat FROM channels WHERE first_local_msat IS NOT NULL';
+    const rows = this.#database.all<{ channel_index: number; first_local_msat: Msat }>(sql);
+    return new Map(rows.map((row) => [row.channel_index, row.first_local_msat]));
+  }
+
   /** Deletes a channel with its HTLCs and journal. */
   forget(channelIndex: number): void {
     this.#count(channelIndex, 0);

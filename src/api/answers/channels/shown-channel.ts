@@ -24,13 +24,20 @@ export function shownLive(node: Pick<OwnChannels, 'channels'>, live: LiveChannel
 }
 
 /** The channels that are over, oldest first. */
-export function shownEnded({ channelStore }: Pick<OwnChannels, 'channelStore'>): ShownChannel[] {
-  return channelStore.indexes('ended').flatMap((index) => {
-    const snapshot = channelStore.loadIfSound(index);
-    if (snapshot === undefined) return [];
-    const committed = { rows: () => snapshot.htlcs };
-    return { snapshot, htlcs: new HtlcTable(), committed, live: undefined, error: undefined };
-  });
+export const shownEnded = (node: Pick<OwnChannels, 'channelStore'>): ShownChannel[] =>
+  node.channelStore.indexes('ended').flatMap((index) => shownStored(node, index) ?? []);
+
+/** The channel with this index, which may be over. */
+export function shownAt(node: OwnChannels, index: number): ShownChannel | undefined {
+  const live = node.channels.get(index);
+  return live === undefined ? shownStored(node, index) : shownLive(node, live);
+}
+
+function shownStored({ channelStore }: Pick<OwnChannels, 'channelStore'>, index: number): ShownChannel | undefined {
+  const snapshot = channelStore.loadIfSound(index);
+  if (snapshot === undefined) return undefined;
+  const committed = { rows: () => snapshot.htlcs };
+  return { snapshot, htlcs: new HtlcTable(), committed, live: undefined, error: undefined };
 }
 
 /** A node's name in a sentence: its alias, or else the beginning of its id. */

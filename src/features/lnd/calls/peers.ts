@@ -1,3 +1,86 @@
-import type { Served } from '../method.ts';
+/** Connects to peers, disconnects from them and lists them. */
+import { Lightning, LightningAddressSchema, PeerEvent_EventType } from 'lightning/generated/lightning_pb.js';
+import { featureBits } from '../../../../protocols/wire/features.ts';
+import { answerWithin } from '../../../common/runtime/patience.ts';
+import { featuresOf } from '../feature-bits.ts';
+import { allowOnly } from '../fields.ts';
+import { stream, unary, type Served } from '../method.ts';
+import { failure } from '../status.ts';
+import { addressOf, hostOf } from '../uris.ts';
 
-export const peerCalls: readonly Served[] = [];
+/** A longer timeout than this changes nothing, since the node gives up sooner. */
+const MAX_TIMEOUT_SECONDS = 3_600;
+
+/** Runnel's own API also takes an alias or the start of an id, which must not select a node here. */
+export function fullNodeId(text: string): string {
+  if (/^0[23][0-9a-f]{64}$/i.test(text)) return text.toLowerCase();
+  throw failure('unable to parse pubkey: expected a compressed public key of 33 bytes');
+}
+
+export const peerCalls: readonly Served[] = [
+  unary(Lightning.method.connectPeer, {
+    rest: ['POST /v1/peers'],
+    permissions: ['peers:write'],
+    needs: 'all',
+    fields: ['addr', 'perm', 'timeout'],
+    async run({ addr, perm, timeout }, { node, ask }) {
+      if (addr === undefined) throw failure('need: lnc pubkeyhash@hostname');
+      allowOnly(LightningAddressSchema, addr, ['pubkey', 'host'], 'addr');
+      const nodeId = fullNodeId(addr.pubkey);
+      if (nodeId === node.nodeId) throw failure('cannot make connection to self');
+      const peer = node.peers.info(nodeId);
+      if (peer?.isConnected === true)
+        throw failure(`already connected to peer: ${nodeId}@${hostOf(nodeId, peer.address ?? '')}`);
+      const address = addr.host === '' ? undefined : addressOf(nodeId, addr.host);
+      const patienceMs = Math.min(Number(timeout) || Infinity, MAX_TIMEOUT_SECONDS) * 1_000;
+      const connecting = ask('connect', { nodeId, address, temporary: !perm });
+      if ((await answerWithin(node.options.clock, patienceMs, connecting)) === undefined)
+        throw failure(`dial tcp ${addr.host}: i/o timeout`);
+      return { status: `connection to ${nodeId}@${addr.host} initiated` };
+    },
+  }),
+
+  unary(Lightning.method.disconnectPeer, {
+    rest: ['DELETE /v1/peers/{pub_key}'],
+    permissions: ['peers:write'],
+    needs: 'all',
+    fields: ['pubKey'],
+    async run({ pubKey }, { node, ask }) {
+      const nodeId = fullNodeId(pubKey);
+      if (!node.peers.isUp(nodeId)) throw failure(`unable to disconnect peer: peer ${nodeId} is not connected`);
+      await ask('disconnect', { nodeId, force: true });
+      return { status: 'disconnect initiated' };
+    },
+  }),
+
+  unary(Lightning.method.listPeers, {
+    rest: ['GET /v1/peers'],
+    permissions: ['peers:read'],
+    needs: ['read'],
+    // Runnel lists no errors of a peer, so there are never more than the latest.
+    fields: ['latestError'],
+    run: async (_request, { node }) => ({
+      peers: node.peers
+        .list()
+        .filter(({ isConnected }) => isConnected)
+        .map(({ nodeId, address = '', inbound, features }) => ({
+          pubKey: nodeId,
+          address: hostOf(nodeId, address),
+          inbound,
+          features: featuresOf(featureBits(features)),
+        })),
+    }),
+  }),
+
+  stream(Lightning.method.subscribePeerEvents, {
+    rest: ['GET /v1/peers/subscribe'],
+    permissions: ['peers:read'],
+    needs: ['read'],
+    fields: [],
+    async *run(_request, call) {
+      const { PEER_ONLINE, PEER_OFFLINE } = PeerEvent_EventType;
+      for await (const { nodeId, connected } of call.events(['peer']))
+        yield { pubKey: nodeId, type: connected ? PEER_ONLINE : PEER_OFFLINE };
+    },
+  }),
+];

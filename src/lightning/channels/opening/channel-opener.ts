@@ -131,6 +131,11 @@ export class ChannelOpener {
     this.#options = options;
   }
 
+  /** Whether a new channel with this connected peer gets zero-fee commitments, unless the channel is sold. */
+  isZeroFeeWith(nodeId: NodeId): boolean {
+    return this.#options.isZeroFeeWith?.(nodeId) === true;
+  }
+
   /**
    * Opens the channels. Once the funding transaction is broadcast, resolves with the channels in request order. With an
    * external wallet, resolves as soon as the funding transaction is safe to sign. On failure, rejects with an
@@ -263,7 +268,7 @@ export class ChannelOpener {
     const { nodeId, amountSat, announce, closeTo, feeratePerKw, fundingFeeratePerKw } = request;
     const { channels, randomBytes, chainHash, newScript, blockHeight } = this.#options;
     const estimated = withEstimate(this.#options.feeEstimate());
-    const isZeroFee = request.isSold !== true && this.#options.isZeroFeeWith?.(nodeId) === true;
+    const isZeroFee = request.isSold !== true && this.isZeroFeeWith(nodeId);
     return channels.create({
       isOpener: true,
       isDualFunded: request.isDualFunded === true,

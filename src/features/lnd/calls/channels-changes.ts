@@ -1,0 +1,222 @@
+/** Opens and closes channels. */
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { Transaction } from 'bitcoinjs-lib';
+import {
+  ChannelPointSchema,
+  CommitmentType,
+  Lightning,
+  type ChannelCloseUpdateSchema,
+  type ChannelPoint,
+  type OpenChannelRequest,
+} from 'lightning/generated/lightning_pb.js';
+import { equals } from 'uint8arrays';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import { hasNegotiated } from '../../../../machines/channel/features.ts';
+import { isBeforeClose, isPendingOpen, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { displayHash, txidOf } from '../../../../protocols/hex.ts';
+import { toMsat } from '../../../../protocols/units.ts';
+import { awaitBroadcast } from '../../../api/answers/channels/await-broadcast.ts';
+import { FUNDING_SCRIPT } from '../../../api/answers/channels/open-plan.ts';
+import { shownAt, type ShownChannel } from '../../../api/answers/channels/shown-channel.ts';
+import { closingKindOf, closingTransaction } from '../../../api/answers/closing/closing-view.ts';
+import { subjectOf } from '../../../api/answers/closing/pending-api.ts';
+import { findChannel } from '../../../api/answers/refs/find-channel.ts';
+import { coreContract } from '../../../api/contract.ts';
+import { failureWords } from '../../../lightning/channels/entry-words.ts';
+import type { Node } from '../../../node/node.ts';
+import { allowOnly } from '../fields.ts';
+import { stream, unary, type Call, type Served } from '../method.ts';
+import { failure, unsupported } from '../status.ts';
+import { hexIfSet } from '../values.ts';
+import { channelPointOf, pointTextOf } from './channels-views.ts';
+import { fullNodeId } from './peers.ts';
+import { checkSpendingAll, checkUtxoTerms, chosenOf, dryRun, FEE_FIELDS, feerateOf } from './wallet-terms.ts';
+
+const OPEN_FIELDS = [
+  ...(['nodePubkey', 'nodePubkeyString', 'localFundingAmount', 'fundMax', 'pushSat', 'private', 'zeroConf'] as const),
+  ...(['minConfs', 'spendUnconfirmed', 'outpoints', 'closeAddress', 'baseFee', 'useBaseFee', 'feeRate'] as const),
+  ...(['useFeeRate', 'minHtlcMsat', 'remoteCsvDelay', 'commitmentType', 'scidAlias'] as const),
+  ...FEE_FIELDS,
+] as const;
+type OpenRequest = Pick<OpenChannelRequest, (typeof OPEN_FIELDS)[number]>;
+
+/** Runnel takes these terms from its settings, so a request may only repeat them. */
+function checkFixedTerms({ options, opener, peers }: Node, nodeId: string, request: OpenRequest): void {
+  const { minHtlcMsat, remoteCsvDelay, commitmentType, scidAlias } = request;
+  const { htlcMinimumMsat } = options.channelPolicy;
+  const delay = options.toSelfDelays?.get(nodeId) ?? options.channelPolicy.toSelfDelay;
+  if (minHtlcMsat !== 0n && minHtlcMsat !== htlcMinimumMsat)
+    throw unsupported('min_htlc_msat', `the setting channel.htlc_minimum_msat makes it ${htlcMinimumMsat}`);
+  if (remoteCsvDelay !== 0 && remoteCsvDelay !== delay)
+    throw unsupported('remote_csv_delay', `the setting channel.to_self_delay makes it ${delay}`);
+  const isZeroFee = opener.isZeroFeeWith(nodeId);
+  if (
+    commitmentType !== CommitmentType.UNKNOWN_COMMITMENT_TYPE &&
+    (commitmentType !== CommitmentType.ANCHORS || isZeroFee)
+  )
+    throw unsupported(
+      'commitment_type',
+      `a channel with this peer has ${isZeroFee ? 'zero-fee commitments' : 'anchors'}`,
+    );
+  if (
+    scidAlias &&
+    !(request.private && hasNegotiated({ features: peers.channelFeatures(nodeId) }, 'option_scid_alias'))
+  )
+    throw unsupported('scid_alias', 'it needs a private channel, and a peer that supports option_scid_alias');
+}
+
+/** Returns the channel once its funding transaction is broadcast. */
+async function open(request: OpenRequest, { node, ask }: Call): Promise<ChannelData> {
+  const { localFundingAmount: amountSat, fundMax, spendUnconfirmed } = request;
+  const nodeId = fullNodeId(hexIfSet(request.nodePubkey) ?? request.nodePubkeyString);
+  if (request.nodePubkeyString !== '' && fullNodeId(request.nodePubkeyString) !== nodeId)
+    throw unsupported('node_pubkey_string', 'it differs from node_pubkey');
+  if (nodeId === node.nodeId) throw failure('cannot open channel to self');
+  if (!node.peers.isUp(nodeId)) throw failure(`peer ${nodeId} is not online`);
+  if (fundMax && amountSat !== 0n) throw unsupported('local_funding_amount', 'leave it out, or leave out fund_max');
+  if (!fundMax && amountSat === 0n) throw failure('local funding amount must be non-zero');
+  checkFixedTerms(node, nodeId, request);
+  checkUtxoTerms(request);
+  // As in lnd, a fee counts only together with its flag. The fees are checked now, while the call may still fail.
+  const fees = {
+    ...(request.useBaseFee && { feeBaseMsat: String(request.baseFee) }),
+    ...(request.useFeeRate && { feeProportionalMillionths: Number(request.feeRate) }),
+  };
+  const hasFees = request.useBaseFee || request.useFeeRate;
+  const problem = hasFees ? coreContract.setpolicy.input.safeParse(fees).error?.issues[0] : undefined;
+  if (problem) throw unsupported(problem.path[0] === 'feeBaseMsat' ? 'base_fee' : 'fee_rate', problem.message);
+  const utxos = chosenOf(request.outpoints, 'outpoints');
+  const feeratePerKw = await feerateOf(node, request);
+  const shortfall = 'not enough witness outputs to create funding transaction: the wallet has too little';
+  const outputs = [{ script: FUNDING_SCRIPT, amountSat }];
+  if (fundMax) checkSpendingAll(node, request, utxos);
+  else await dryRun(node, { outputs, feeratePerKw, utxos, spendUnconfirmed, shortfall });
+  const { channelId } = await ask('open', {
+    nodeId,
+    utxos,
+    feeratePerKw,
+    zeroConf: request.zeroConf,
+    closeTo: request.closeAddress || undefined,
+    pushMsat: request.pushSat === 0n ? undefined : String(toMsat(request.pushSat)),
+    ...(fundMax ? { all: true } : { amountSat: String(amountSat) }),
+    ...(request.private ? { private: true } : { public: true }),
+  });
+  // The channel is funded, so the call must not fail any more.
+  if (hasFees)
+    await ask('setpolicy', { channel: channelId, ...fees }).catch((error: unknown) =>
+      node.options.logger.warn({ err: error }, 'could not set the fees of a new channel'),
+    );
+  return findChannel(node, channelId).snapshot.data;
+}
+
+/** Yields a channel now and whenever it has changed. Other channels of a busy node cost a comparison each. */
+async function* follow(call: Call, channelIndex: number): AsyncGenerator<ShownChannel> {
+  let last: ShownChannel['snapshot'] | undefined;
+  for await (const _ of call.changes(['channel', 'block'])) {
+    const shown = shownAt(call.node, channelIndex);
+    if (shown === undefined) throw failure('channel not found');
+    if (shown.snapshot.data !== last?.data || shown.snapshot.value !== last.value) yield shown;
+    last = shown.snapshot;
+  }
+}
+
+const endOf = ({ failure: reason }: ChannelData): string => (reason ? failureWords(reason) : 'the channel was closed');
+
+function outpointOf(point: ChannelPoint | undefined): string {
+  if (point === undefined) throw failure('must specify channel point in close channel');
+  allowOnly(ChannelPointSchema, point, ['fundingTxid', 'outputIndex'], 'channel_point');
+  const { value = '' } = point.fundingTxid;
+  return `${typeof value === 'string' ? value.toLowerCase() : displayHash(value)}:${point.outputIndex}`;
+}
+
+function closeUpdateOf(data: ChannelData, transaction: Transaction): MessageInitShape<typeof ChannelCloseUpdateSchema> {
+  const update: MessageInitShape<typeof ChannelCloseUpdateSchema> = {
+    closingTxid: txidOf(transaction.getId()),
+    success: true,
+  };
+  for (const { script: pkScript, value: amountSat } of data.ending === undefined ? transaction.outs : []) {
+    const isLocal = equals(pkScript, data.localShutdownScript);
+    update[isLocal ? 'localCloseOutput' : 'remoteCloseOutput'] = { amountSat, pkScript, isLocal };
+  }
+  return update;
+}
+
+const WRITE = { permissions: ['onchain:write', 'offchain:write'], needs: 'all' } as const;
+
+export const channelChangeCalls: readonly Served[] = [
+  unary(Lightning.method.openChannelSync, {
+    rest: ['POST /v1/channels'],
+    ...WRITE,
+    fields: OPEN_FIELDS,
+    run: async (request, call) => channelPointOf(await open(request, call)),
+  }),
+
+  stream(Lightning.method.openChannel, {
+    rest: ['POST /v1/channels/stream'],
+    ...WRITE,
+    fields: OPEN_FIELDS,
+    async *run(request, call) {
+      const { funding, channelIndex, temporaryChannelId: pendingChanId } = await open(request, call);
+      yield { pendingChanId, update: { case: 'chanPending' as const, value: { ...funding } } };
+      for await (const { snapshot } of follow(call, channelIndex)) {
+        const lifecycle = lifecycleOf(snapshot.value);
+        if (isPendingOpen(lifecycle)) continue;
+        if (!isBeforeClose(lifecycle) && !snapshot.data.localReady) throw failure(endOf(snapshot.data));
+        yield {
+          pendingChanId,
+          update: { case: 'chanOpen' as const, value: { channelPoint: channelPointOf(snapshot.data) } },
+        };
+        return;
+      }
+    },
+  }),
+
+  stream(Lightning.method.closeChannel, {
+    rest: ['DELETE /v1/channels/{channel_point.funding_txid_str}/{channel_point.output_index}'],
+    ...WRITE,
+    fields: ['channelPoint', 'force', 'deliveryAddress', 'noWait', ...FEE_FIELDS],
+    async *run(request, call) {
+      const { node } = call;
+      const { force, noWait } = request;
+      const outpoint = outpointOf(request.channelPoint);
+      if (force && FEE_FIELDS.some((field) => Number(request[field]) !== 0))
+        throw failure('force closing a channel uses a pre-defined fee');
+      const channel = [...node.channels.all()].find(({ data }) => pointTextOf(data) === outpoint);
+      if (channel === undefined || channel.data.fundingSpend !== undefined) throw failure('channel not found');
+      const numPendingHtlcs = [...channel.htlcs.rows()].length;
+      if (!force && isBeforeClose(channel.lifecycle) && channel.value.connection !== 'online')
+        throw failure(
+          'unable to gracefully close channel while peer is offline (try force closing it instead): channel link not found',
+        );
+      if (!force && !noWait && numPendingHtlcs > 0)
+        throw failure(
+          `cannot coop close channel with active htlcs (number of active htlcs: ${numPendingHtlcs}), ` +
+            'bypass this check and initiate the coop close by setting no_wait=true',
+        );
+      const feeratePerKw = await feerateOf(node, request);
+      await call.ask('close', {
+        channel: outpoint,
+        force,
+        feeratePerKw,
+        address: request.deliveryAddress || undefined,
+      });
+      if (noWait) yield { update: { case: 'closeInstant' as const, value: { numPendingHtlcs } } };
+      let toldTxid: string | undefined;
+      for await (const shown of follow(call, channel.index)) {
+        const { data } = shown.snapshot;
+        if (lifecycleOf(shown.snapshot.value) === 'abandoned') throw failure(endOf(data));
+        const transaction = closingKindOf(shown.snapshot) && closingTransaction(subjectOf(node, shown));
+        if (transaction === undefined) continue;
+        if (transaction.getId() !== toldTxid) {
+          toldTxid = transaction.getId();
+          // A script may mine a block as soon as it has this update.
+          await awaitBroadcast(node);
+          yield { update: { case: 'closePending' as const, value: { txid: txidOf(toldTxid) } } };
+        }
+        if (data.fundingSpend === undefined) continue;
+        yield { update: { case: 'chanClose' as const, value: closeUpdateOf(data, transaction) } };
+        return;
+      }
+    },
+  }),
+];
