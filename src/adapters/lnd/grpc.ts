@@ -95,6 +95,7 @@ function finish(stream: ServerHttp2Stream, error: StatusError | undefined): void
     return;
   }
   stream.respond({ ...HEADERS, ...status }, { endStream: true });
-  // A client that is still sending its request is told to stop (RFC 9113, "HTTP Message Framing").
-  if (!stream.readableEnded) stream.resume().close(constants.NGHTTP2_NO_ERROR);
+  // A client that is still sending its request is told to stop (RFC 9113, "HTTP Message Framing"). The reset waits
+  // until the status is written, since it would discard the status.
+  if (!stream.readableEnded) setImmediate(() => stream.resume().close(constants.NGHTTP2_NO_ERROR));
 }
