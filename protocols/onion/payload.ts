@@ -81,7 +81,7 @@ const amp: Codec<AmpRecord> = {
 };
 
 const AMP_TYPE = 14n;
-const KEYSEND_TYPE = 5_482_373_484n;
+export const KEYSEND_TYPE = 5_482_373_484n;
 
 /**
  * Returns whether a TLV type is in the custom range (BOLT 1, "Type-Length-Value Format"). The keysend preimage is

@@ -1,11 +1,14 @@
 /** Converts route hints between lnd's messages and Runnel's forms. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { RouteHint as LndHint, RouteHintSchema } from 'lightning/generated/lightning_pb.js';
+import type { HopHint } from 'lightning/generated/lightning_pb.js';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
 import { shortChannelIdOf } from './values.ts';
 
-export const lndHintsOf = (hints: readonly (readonly RouteHint[])[]): MessageInitShape<typeof RouteHintSchema>[] =>
+interface LndHint {
+  hopHints: Omit<HopHint, `$${string}`>[];
+}
+
+export const lndHintsOf = (hints: readonly (readonly RouteHint[])[]): LndHint[] =>
   hints.map((hops) => ({
     hopHints: hops.map(({ nodeId, shortChannelId, ...terms }) => ({
       nodeId: hexOf(nodeId),

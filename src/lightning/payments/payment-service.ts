@@ -1,5 +1,6 @@
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Invoice, RouteHint } from '../../../protocols/invoice/invoice.ts';
+import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
@@ -10,7 +11,7 @@ import type { AllowanceRecord } from './http-records/allowances.ts';
 import { Purchases } from './http-records/purchases.ts';
 import type { InTurnPayments } from './in-turn-payments.ts';
 import type { InvoiceRequest, JitHint } from './receiving/invoice-maker.ts';
-import { routeHintOf } from './receiving/route-hints.ts';
+import { routeHintOf, routeHints } from './receiving/route-hints.ts';
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
 import { Alternatives } from './sending/alternatives.ts';
 import type { RebalanceRequest } from './sending/circles.ts';
@@ -158,6 +159,16 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   routeHintOf(channelIndex: number): RouteHint | undefined {
     const channel = this.#options.directory.byIndex(channelIndex);
     return channel && routeHintOf(channel);
+  }
+
+  /** Returns the route hints that a new invoice gets by default. Each has one hop. */
+  defaultRouteHints(): RouteHint[] {
+    return routeHints(this.#options.directory);
+  }
+
+  /** The currency prefix of this network's invoices. */
+  get currency(): Currency {
+    return this.#options.currency;
   }
 
   /** Cancels an invoice and fails the parts that are held for it. Rejects with `PaymentError`. */

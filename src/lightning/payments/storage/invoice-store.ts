@@ -8,7 +8,7 @@ import { u64, type Database } from '../../../common/storage/database.ts';
 import { SkippedRowids } from '../../../common/storage/row-reader.ts';
 import type { Conversion } from '../../rates/rate.ts';
 import { invoiceRecord } from '../receiving/invoice-record.ts';
-import type { InvoiceRecord, InvoiceStatus, Page } from '../records.ts';
+import type { InvoiceDetails, InvoiceRecord, InvoiceStatus, Page } from '../records.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { Archived } from './archived.ts';
 import { invoiceText } from './compact-texts.ts';
@@ -290,6 +290,24 @@ export class InvoiceStore {
     const filters: Filter[] = timeFilter(page, 'invoices_by_time');
     if (isPending === true) filters.push([[["state IN ('open', 'collecting', 'held')"]], 'invoices_by_state']);
     return readByIndex(this.#database, invoiceRows, name, page, filters);
+  }
+
+  /** Reads two fields of an invoice, without decoding its row. */
+  handlesOf(paymentHash: Uint8Array): Pick<InvoiceDetails, 'addIndex' | 'paymentSecret'> {
+    const row = this.#database.get<{ add_index: number | null; secret: Uint8Array | null }>(
+      'SELECT add_index, IIF(is_hidden IS NULL, payment_secret, NULL) AS secret FROM invoices WHERE payment_hash = ?',
+      paymentHash,
+    );
+    return { addIndex: row?.add_index ?? undefined, paymentSecret: row?.secret ?? undefined };
+  }
+
+  /** Sums the payments of an AMP invoice, archived ones included. */
+  ampPaidMsat(invoiceHash: Uint8Array): Msat {
+    const sql = `SELECT received_msat FROM invoices WHERE amp_invoice = ? AND received_msat > 0
+      UNION ALL SELECT paid_msat FROM archived_invoices WHERE amp_invoice = ? AND paid_msat > 0`;
+    return sumOf(
+      this.#database.all<{ received_msat: Msat }>(sql, invoiceHash, invoiceHash).map((row) => row.received_msat),
+    );
   }
 
   #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {

@@ -167,6 +167,15 @@ export class PaymentsReader {
     return invoice && this.#detailsOf(invoice);
   }
 
+  invoiceHandles(paymentHash: Uint8Array): Pick<InvoiceDetails, 'addIndex' | 'paymentSecret'> {
+    return this.stores.invoices.handlesOf(paymentHash);
+  }
+
+  /** Sums the payments of an AMP invoice, archived ones included. */
+  ampPaidMsat(invoiceHash: Uint8Array): Msat {
+    return this.stores.invoices.ampPaidMsat(invoiceHash);
+  }
+
   /** Returns the highest index that was ever stored, or 0. */
   lastIndex(name: IndexName): number {
     return lastIndex(this.#database, name);
