@@ -14,7 +14,7 @@ import type { InvoiceRequest, JitHint } from './receiving/invoice-maker.ts';
 import { routeHintOf, routeHints } from './receiving/route-hints.ts';
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
 import { Alternatives } from './sending/alternatives.ts';
-import type { RebalanceRequest } from './sending/circles.ts';
+import { circleRequest, type RebalanceRequest } from './sending/circles.ts';
 import type { IdempotencyKey } from './sending/idempotency-keys.ts';
 import { expiryMs } from './sending/payable.ts';
 import {
@@ -36,6 +36,7 @@ import { PaymentsReader } from './storage/payments-reader.ts';
 import type { AcceptedHtlc } from './switch/accepted-htlcs.ts';
 import type { InterceptTerms, InterceptedHtlcs } from './switch/htlc-interceptor.ts';
 import { HtlcSwitch, type HtlcSwitchOptions } from './switch/htlc-switch.ts';
+import type { HtlcStep } from './switch/htlc-watch.ts';
 import type { Tip } from './tips/tip-store.ts';
 import type { TipRequest } from './tips/tips.ts';
 
@@ -294,6 +295,16 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   /** Builds the router request for a route query, without paying. Throws `PaymentError` or `RoutingError`. */
   routeRequestFor(request: FindRouteRequest): RouteRequest {
     return routeRequestFor(request, this.#options.directory.blockHeight());
+  }
+
+  /** Completes a route query whose payee is this node. Throws `PaymentError` `circle_invalid`. */
+  circleRequestFor(request: RouteRequest): RouteRequest {
+    return circleRequest(request, 1, this.#options.directory);
+  }
+
+  /** Reports the steps of all HTLCs from now on, until the returned function is called. */
+  watchHtlcs(listener: (step: HtlcStep) => void): () => void {
+    return this.#actors.watch.add(listener);
   }
 
   /** Reads an invoice. Throws `InvoiceError`. */

@@ -71,6 +71,13 @@ export class Circuits {
     return this.queue.lanes.counts;
   }
 
+  /** Finds an unfinished forward by one of its two HTLCs. */
+  dataOf(end: { readonly incoming: HtlcLocation } | { readonly outgoing: HtlcLocation }): CircuitData | undefined {
+    const circuit =
+      'incoming' in end ? this.#byIncoming.get(htlcKey(end.incoming)) : this.#byOutgoing.get(htlcKey(end.outgoing));
+    return circuit?.actor.data;
+  }
+
   /** Given the outgoing HTLC of a forward, returns the expiry of the incoming HTLC. Works for failed forwards too. */
   upstreamExpiry(outgoing: HtlcLocation): number | undefined {
     const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;

@@ -10,7 +10,7 @@ import { maxOf, sumOf, type Msat, type NodeId } from '../../../../protocols/unit
 import { formatMsat } from '../../../common/amounts.ts';
 import { directionOf } from '../../routing/graph/channel.ts';
 import type { AttemptOutcome } from '../../routing/liquidity/interpret-outcome.ts';
-import { MAX_HINT_HOPS, type Exclusions, type Steering } from '../../routing/route-request.ts';
+import { MAX_HINT_HOPS, type Exclusions, type RouteRequest, type Steering } from '../../routing/route-request.ts';
 import { mayLeaveBy } from '../../routing/steering.ts';
 import { PaymentError } from '../errors.ts';
 import { isInGossip } from '../receiving/route-hints.ts';
@@ -58,6 +58,11 @@ export function steeringOfRebalance({ from, to, steering }: RebalanceRequest): S
  */
 export function planCircle(plan: PaymentPlan, directory: ChannelDirectory): PaymentPlan {
   const { request, maxParts } = plan.search;
+  return { ...plan, search: { ...plan.search, request: circleRequest(request, maxParts, directory) } };
+}
+
+/** Completes the request for a route back to this node, as `planCircle` does for a payment. */
+export function circleRequest(request: RouteRequest, maxParts: number, directory: ChannelDirectory): RouteRequest {
   const { steering = {}, payee: self, amountMsat } = request;
   const { lastChannels, lastHop, avoidChannels, avoidNodes } = steering;
   const channels = [...directory.channels()].filter(({ isDisabled }) => !isDisabled);
@@ -86,7 +91,7 @@ export function planCircle(plan: PaymentPlan, directory: ChannelDirectory): Paym
     .slice(0, MAX_HINT_HOPS);
   const ends = { firstChannels: [...leaving].map(idOf), lastChannels: returning.map(idOf) };
   const circle = { circular: true, routeHints, exclude: { directions }, steering: { ...steering, ...ends } };
-  return { ...plan, search: { ...plan.search, request: { ...request, ...circle } } };
+  return { ...request, ...circle };
 }
 
 /** Unless the caller has chosen an end of the circle, the payment leaves over the channel that can send the most. */

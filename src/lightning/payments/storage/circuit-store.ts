@@ -2,6 +2,7 @@ import { type CircuitData, type CircuitFailure } from '../../../../machines/forw
 import { forwardingMachine, type CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { Msat } from '../../../../protocols/units.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import { InvalidValue, reportDamage } from '../../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../../common/storage/database.ts';
 import { RowReader, stateOf } from '../../../common/storage/row-reader.ts';
@@ -61,6 +62,17 @@ export interface ForwardList {
   readonly feeMsat: Msat;
   readonly forwards: readonly ForwardRecord[];
   readonly next: string | undefined;
+}
+
+/** Selects the forwards that were settled in a period, with both of its ends. */
+export interface SettledQuery {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  readonly offset: number;
+  readonly limit: number;
+  /** The indexes of the channels over which a forward may have come in, and gone out (default: all). */
+  readonly incoming?: readonly number[] | undefined;
+  readonly outgoing?: readonly number[] | undefined;
 }
 
 const WHERE: Readonly<Record<ForwardStatus, string>> = {
@@ -212,6 +224,45 @@ export class CircuitStore {
       wholeHour * HOUR_MS,
     );
     return this.#soundSum(earned);
+  }
+
+  /**
+   * Returns settled forwards, the oldest first. It takes a step for each hour, and skips a whole hour by its total, so
+   * a late page costs about as much as the first.
+   */
+  *settled({ sinceMs, untilMs, offset, limit, incoming, outgoing }: SettledQuery): Steps<ForwardRecord[]> {
+    const hours = this.#database.all<{ hour: number; total: number }>(
+      "SELECT hour, total FROM circuit_totals WHERE state = 'settled' AND hour BETWEEN ? AND ? AND total > 0 ORDER BY hour",
+      Math.floor(sinceMs / HOUR_MS),
+      Math.floor(untilMs / HOUR_MS),
+    );
+    const channels = Object.entries({ incoming, outgoing }).flatMap(([end, indexes]) =>
+      indexes === undefined ? [] : { end, list: JSON.stringify(indexes) },
+    );
+    const lists = channels.map(({ list }) => list);
+    const among = channels.map(({ end }) => ` AND ${end}_channel IN (SELECT value FROM json_each(?))`);
+    const rows = `FROM circuits INDEXED BY circuits_earned
+      WHERE state = 'settled' AND finished_ms BETWEEN ? AND ?${among.join('')}`;
+    const found: ForwardRecord[] = [];
+    for (const { hour, total } of hours) {
+      if (found.length >= limit) break;
+      const period = [Math.max(sinceMs, hour * HOUR_MS), Math.min(untilMs, (hour + 1) * HOUR_MS - 1)] as const;
+      const isWhole = channels.length === 0 && period[1] - period[0] === HOUR_MS - 1;
+      const count = (): number =>
+        this.#database.get<{ total: number }>(`SELECT COUNT(*) AS total ${rows}`, ...period, ...lists)?.total ?? 0;
+      const skipped = offset === 0 ? undefined : isWhole ? total : count();
+      if (skipped !== undefined && skipped <= offset) {
+        offset -= skipped;
+        if (isWhole) continue;
+      } else {
+        const sql = `SELECT * ${rows} ORDER BY finished_ms, rowid LIMIT ? OFFSET ?`;
+        const page = this.#database.all<CircuitRow>(sql, ...period, ...lists, limit - found.length, offset);
+        for (const circuit of circuitRows.all(this.#database, page)) found.push(forwardRecord(circuit));
+        offset = 0;
+      }
+      yield;
+    }
+    return found;
   }
 
   /** Counts the forwards by status, including archived forwards. */

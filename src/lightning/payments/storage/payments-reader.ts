@@ -1,5 +1,6 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Msat } from '../../../../protocols/units.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import { unlessDamaged } from '../../../common/storage/damaged-rows.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { HopPayload } from '../../routing/hop-payloads.ts';
@@ -8,6 +9,7 @@ import { PaymentError } from '../errors.ts';
 import { ampReceiptHash } from '../receiving/amp-ids.ts';
 import { invoiceDetails, invoiceRecord } from '../receiving/invoice-record.ts';
 import type {
+  ForwardRecord,
   ForwardStatus,
   InvoiceDetails,
   InvoiceRecord,
@@ -20,7 +22,7 @@ import type {
 import { partPayloads } from '../sending/part-onion.ts';
 import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
 import { Archived, missing } from './archived.ts';
-import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
+import { CircuitStore, type ForwardList, type ForwardTotals, type SettledQuery } from './circuit-store.ts';
 import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
 import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
 import { lastIndex, type IndexName } from './indexes.ts';
@@ -192,6 +194,10 @@ export class PaymentsReader {
 
   listForwards(query?: Page & { readonly status?: ForwardStatus }): ForwardList {
     return this.stores.circuits.list(query);
+  }
+
+  settledForwards(query: SettledQuery): Steps<ForwardRecord[]> {
+    return this.stores.circuits.settled(query);
   }
 
   /** Returns the all-time earnings and losses from forwarding. */

@@ -25,6 +25,7 @@ import { CurrentTurn } from './current-turn.ts';
 import { HtlcInterceptor } from './htlc-interceptor.ts';
 import { htlcKey } from './htlc-key.ts';
 import { HtlcResponder } from './htlc-responder.ts';
+import { HtlcWatch } from './htlc-watch.ts';
 import { IncomingHtlcs } from './incoming-htlcs.ts';
 import { MaskedFailures } from './masked-failures.ts';
 import { OnionReplayLog } from './onion-replay-log.ts';
@@ -62,6 +63,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   readonly tips: Tips;
   readonly keys: IdempotencyKeys;
   readonly interceptor: HtlcInterceptor;
+  readonly watch: HtlcWatch;
   readonly #options: HtlcSwitchOptions;
   readonly #currentTurn = new CurrentTurn();
   readonly #upstream: HtlcResponder;
@@ -76,7 +78,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   constructor(options: HtlcSwitchOptions) {
     this.#options = options;
     const { stores, labels } = options;
-    this.#upstream = new HtlcResponder(this.#currentTurn, options.clock);
+    this.watch = new HtlcWatch(this.#currentTurn, options.directory, (htlc) => this.#circuits.dataOf(htlc));
+    this.#upstream = new HtlcResponder(this.#currentTurn, options.clock, this.watch);
     const common = {
       ...options,
       currentTurn: this.#currentTurn,
@@ -274,7 +277,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
         return;
       case 'htlcOffered': {
         const { reference, htlc } = notice;
-        if (!circuits.offered(reference, htlc)) payments.offered(reference, { channelIndex, id: htlc.id });
+        const { id, amountMsat, cltvExpiry } = htlc;
+        if (!circuits.offered(reference, htlc)) payments.offered(reference, { channelIndex, id });
+        this.watch.offered({ channelIndex, id, amountMsat, cltvExpiry });
         return;
       }
       case 'htlcRefused':
@@ -283,23 +288,29 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       case 'htlcFulfilled': {
         const htlc = { channelIndex, id: notice.htlc.id };
         const { paymentPreimage, attribution } = notice;
-        if (!circuits.fulfilled(htlc, paymentPreimage, attribution))
-          payments.fulfilled(htlc, paymentPreimage, attribution);
+        if (circuits.fulfilled(htlc, paymentPreimage, attribution)) return;
+        payments.fulfilled(htlc, paymentPreimage, attribution);
+        this.watch.tell({ type: 'fulfilled', outgoing: htlc, paymentPreimage });
         return;
       }
       case 'htlcFailed': {
         const htlc = { channelIndex, id: notice.htlc.id };
-        if (!circuits.failed(htlc, notice.removal)) payments.failed(htlc, notice.removal);
+        if (circuits.failed(htlc, notice.removal)) return;
+        payments.failed(htlc, notice.removal);
+        this.watch.tell({ type: 'failed', outgoing: htlc });
         return;
       }
       case 'htlcReturned': {
         const htlc = { channelIndex, id: notice.htlc.id };
-        if (!circuits.returned(htlc, notice.code)) payments.returned(htlc, notice.code);
+        if (circuits.returned(htlc, notice.code)) return;
+        payments.returned(htlc, notice.code);
+        this.watch.tell({ type: 'failed', outgoing: htlc });
         return;
       }
       case 'htlcEnded': {
         const htlc = { channelIndex, id: notice.htlc.id };
         this.#upstream.ended(htlc);
+        this.watch.tell({ type: 'ended', incoming: htlc, isPaid: notice.removal.kind === 'fulfilled' });
         this.interceptor.ended(htlc);
         this.#receiver.ended(htlc);
         if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
