@@ -2,12 +2,14 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { HopSchema, RouteSchema, type Hop, type Route } from 'lightning/generated/lightning_pb.js';
 import type { z } from 'zod';
+import { ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { ownChannel } from '../../api/answers/payments/steering.ts';
 import type { CoreContract, Output } from '../../api/contract.ts';
 import type { Node } from '../../node/node.ts';
 import { allowOnly } from './fields.ts';
+import { edgeOf, listedIdOf } from './graph-view.ts';
 import { failure, unsupported } from './status.ts';
 import { chanIdOf, shortChannelIdOf } from './values.ts';
 
@@ -21,11 +23,11 @@ type FinalField = 'mppRecord' | 'ampRecord' | 'customRecords';
 const MIN_CUSTOM_TYPE = 65_536n;
 
 /** A blinded path appears as its introduction node, whose fee covers the whole path. */
-export function routeOf(_node: Node, route: RouteView, final: FinalRecords = {}): MessageInitShape<typeof RouteSchema> {
+export function routeOf(node: Node, route: RouteView, final: FinalRecords = {}): MessageInitShape<typeof RouteSchema> {
   const hops = route.hops.map(({ nodeId, shortChannelId, amountMsat, feeMsat, cltvExpiry }, index) => {
-    const next = route.hops[index + 1];
+    const [next, id] = [route.hops[index + 1], chanIdOf(shortChannelId)];
     return {
-      chanId: chanIdOf(shortChannelId),
+      chanId: (index === 0 && listedIdOf(ownChannel(node, id)?.data)) || id,
       // lnd no longer looks the capacity up, and gives the amount that the channel carries.
       chanCapacity: toSatFloor(amountMsat),
       amtToForward: toSatFloor(amountMsat - feeMsat),
@@ -72,7 +74,9 @@ export function givenRouteOf(
     if (hop === last && hop.expiry !== cltvExpiry)
       throw unsupported('route.hops.expiry', `the last hop's HTLC expires at block ${cltvExpiry}, so give that`);
     const nodeId = hop.pubKey === '' ? otherEndOf(node, hop.chanId, from) : hop.pubKey.toLowerCase();
-    const given = { nodeId, shortChannelId: shortChannelIdOf(hop.chanId), amountMsat: `${amountMsat}`, cltvExpiry };
+    const own = from === node.nodeId ? ownChannel(node, hop.chanId) : undefined;
+    const shortChannelId = shortChannelIdOf((own && ownIdOf(own.data)) ?? hop.chanId);
+    const given = { nodeId, shortChannelId, amountMsat: `${amountMsat}`, cltvExpiry };
     [from, amountMsat, cltvExpiry] = [nodeId, hop.amtToForwardMsat, hop.expiry];
     return given;
   });
@@ -98,8 +102,7 @@ function mppOf({ mppRecord }: Hop): Pick<SendRoute, 'paymentSecret' | 'totalMsat
 }
 
 function otherEndOf(node: Node, chanId: bigint, from: NodeId): NodeId {
-  const own = ownChannel(node, chanId);
-  const { nodeId1, nodeId2 } = own ? { nodeId1: node.nodeId, nodeId2: own.nodeId } : (node.graph.channel(chanId) ?? {});
+  const { nodeId1, nodeId2 } = edgeOf(node, chanId) ?? {};
   if (nodeId1 === undefined || nodeId2 === undefined)
     throw failure(`unable to fetch channel edges by channel ID ${chanId}: edge not found`);
   if (from !== nodeId1 && from !== nodeId2) throw failure('channel edge does not match expected node');

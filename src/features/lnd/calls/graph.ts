@@ -1,3 +1,145 @@
-import type { Served } from '../method.ts';
+/** The calls that show the graph. */
+import { Lightning } from 'lightning/generated/lightning_pb.js';
+import { sumOf, type NodeId } from '../../../../protocols/units.ts';
+import { inSlices, type Steps } from '../../../common/runtime/slices.ts';
+import type { Node } from '../../../node/node.ts';
+import * as view from '../graph-view.ts';
+import { unary, type Call, type Served } from '../method.ts';
+import { failure, notFound } from '../status.ts';
+import { pointTextOf } from './channels-views.ts';
+import { routeCalls } from './graph-routes.ts';
 
-export const graphCalls: readonly Served[] = [];
+const reading = { permissions: ['info:read'], needs: ['read'] } as const;
+const ITEMS_PER_STEP = 20;
+
+/** Runs long work in slices, until it is done or its client has gone. */
+export function whileAwaited<Result>({ node, hangup }: Call, steps: Steps<Result>): Promise<Result> {
+  const stop = new AbortController();
+  hangup.listeners.add(() => stop.abort(failure('context canceled')));
+  return inSlices(steps, node.options.schedule, stop.signal);
+}
+
+function* mapped<Item, Result>(items: Iterable<Item>, map: (item: Item) => Result | undefined): Steps<Result[]> {
+  const results: Result[] = [];
+  let count = 0;
+  for (const item of items) {
+    const result = map(item);
+    if (result !== undefined) results.push(result);
+    if (++count % ITEMS_PER_STEP === 0) yield;
+  }
+  return results;
+}
+
+function* allEdges(node: Node): Steps<{ edges: view.Edge[]; neighbours: Map<NodeId, NodeId[]> }> {
+  const neighbours = new Map<NodeId, NodeId[]>([[node.nodeId, []]]);
+  const link = (from: NodeId, to: NodeId): unknown => neighbours.get(from)?.push(to) ?? neighbours.set(from, [to]);
+  const edges = yield* mapped(view.idsOf(node), (id) => {
+    const edge = view.edgeOf(node, id);
+    if (edge === undefined) return undefined;
+    link(edge.nodeId1, edge.nodeId2);
+    link(edge.nodeId2, edge.nodeId1);
+    return edge;
+  });
+  return { edges, neighbours };
+}
+
+/**
+ * Returns the diameter of the part of the graph that has `hub`. Two nodes are never further apart than the sum of their
+ * distances from the hub, so only the nodes far from it need a search.
+ */
+function* diameterOf(neighbours: ReadonlyMap<NodeId, readonly NodeId[]>, hub: NodeId): Steps<number> {
+  function* distancesFrom(start: NodeId): Steps<[NodeId, number][]> {
+    const distances = new Map([[start, 0]]);
+    return yield* mapped(distances, (entry) => {
+      for (const next of neighbours.get(entry[0]) ?? []) if (!distances.has(next)) distances.set(next, entry[1] + 1);
+      return entry;
+    });
+  }
+  let diameter = 0;
+  for (const [nodeId, distance] of (yield* distancesFrom(hub)).toReversed()) {
+    if (2 * distance <= diameter) break;
+    diameter = Math.max(diameter, (yield* distancesFrom(nodeId)).at(-1)?.[1] ?? 0);
+  }
+  return diameter;
+}
+
+function edgeAt(node: Node, chanPoint: string): view.Edge | undefined {
+  const [, txid, index] = /^([0-9a-f]{64}):(\d+)$/.exec(chanPoint.toLowerCase()) ?? [];
+  if (txid === undefined) throw failure('outpoint should be of the form txid:index');
+  const id = node.gossip.store.channelAt(txid, Number(index));
+  if (id !== undefined) return view.edgeOf(node, id);
+  const own = [...node.channels.all()].find(({ data }) => pointTextOf(data) === `${txid}:${index}`);
+  return own && view.isInGraph(own) ? view.ownEdge(node, own) : undefined;
+}
+
+export const graphCalls: readonly Served[] = [
+  unary(Lightning.method.describeGraph, {
+    rest: ['GET /v1/graph'],
+    ...reading,
+    fields: ['includeUnannounced', 'includeAuthProof'],
+    async run({ includeUnannounced, includeAuthProof }, call) {
+      const { node } = call;
+      const { edges, neighbours } = await whileAwaited(call, allEdges(node));
+      const shown = edges.filter(({ isAnnounced }) => isAnnounced || includeUnannounced);
+      const nodeSteps = mapped([...neighbours.keys()].toSorted(), (nodeId) => view.lndNodeOf(node, nodeId));
+      const edgeSteps = mapped(shown, (edge) => view.lndEdgeOf(node, edge, includeAuthProof));
+      return { nodes: await whileAwaited(call, nodeSteps), edges: await whileAwaited(call, edgeSteps) };
+    },
+  }),
+  unary(Lightning.method.getNodeInfo, {
+    rest: ['GET /v1/graph/node/{pub_key}'],
+    ...reading,
+    fields: ['pubKey', 'includeChannels', 'includeAuthProof'],
+    async run({ pubKey, includeChannels, includeAuthProof }, call) {
+      const { node } = call;
+      if (includeAuthProof && !includeChannels) throw failure('include_auth_proof depends on include_channels');
+      if (pubKey.length !== 66) throw failure(`invalid vertex string length of ${pubKey.length}, want 66`);
+      const nodeId = view.vertexOf(pubKey);
+      const edges = view.edgesAt(node, nodeId);
+      if (edges.length === 0 && nodeId !== node.nodeId) throw notFound('unable to find node');
+      const shown = edges.filter(({ isAnnounced }) => isAnnounced && includeChannels);
+      const steps = mapped(shown, (edge) => view.lndEdgeOf(node, edge, includeAuthProof));
+      return {
+        node: view.lndNodeOf(node, nodeId),
+        numChannels: edges.length,
+        totalCapacity: sumOf(edges.map(({ capacitySat }) => capacitySat)),
+        channels: await whileAwaited(call, steps),
+      };
+    },
+  }),
+  unary(Lightning.method.getChanInfo, {
+    rest: ['GET /v1/graph/edge/{chan_id}'],
+    ...reading,
+    fields: ['chanId', 'chanPoint', 'includeAuthProof'],
+    async run({ chanId, chanPoint, includeAuthProof }, { node }) {
+      if (chanId === 0n && chanPoint === '') throw failure('specify either chan_id or chan_point');
+      const edge = chanId === 0n ? edgeAt(node, chanPoint) : view.edgeOf(node, chanId);
+      if (edge === undefined) throw notFound('edge not found');
+      return view.lndEdgeOf(node, edge, includeAuthProof);
+    },
+  }),
+  unary(Lightning.method.getNetworkInfo, {
+    rest: ['GET /v1/graph/info'],
+    ...reading,
+    fields: [],
+    async run(_, call) {
+      const { edges, neighbours } = await whileAwaited(call, allEdges(call.node));
+      const [hub, { length: maxOutDegree }] = [...neighbours].reduce((a, b) => (b[1].length > a[1].length ? b : a));
+      const sizes = BigUint64Array.from(edges, ({ capacitySat }) => capacitySat).toSorted();
+      const totalSat = sizes.reduce((sum, size) => sum + size, 0n);
+      return {
+        graphDiameter: await whileAwaited(call, diameterOf(neighbours, hub)),
+        avgOutDegree: (2 * edges.length) / neighbours.size,
+        maxOutDegree,
+        numNodes: neighbours.size,
+        numChannels: edges.length,
+        totalNetworkCapacity: totalSat,
+        avgChannelSize: Number(totalSat) / Math.max(1, edges.length),
+        minChannelSize: sizes[0] ?? 0n,
+        maxChannelSize: sizes.at(-1) ?? 0n,
+        medianChannelSizeSat: ((sizes[(sizes.length - 1) >> 1] ?? 0n) + (sizes[sizes.length >> 1] ?? 0n)) / 2n,
+      };
+    },
+  }),
+  ...routeCalls,
+];
