@@ -1,0 +1,107 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { ChainNotifier } from 'lightning/generated/chainnotifier_pb.js';
+import { AddressType, Lightning } from 'lightning/generated/lightning_pb.js';
+import { WalletKit } from 'lightning/generated/walletkit_pb.js';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { displayHash } from '../../../../protocols/hex.ts';
+import { startMesh } from '../../../../src/devnet/testing/testing.ts';
+import { LndClient } from '../../../harness/lnd-api/client.ts';
+
+const { method } = Lightning;
+const start = () => startMesh({ nodes: [{ name: 'alice', empty: true }, 'bob'] });
+let mesh: Awaited<ReturnType<typeof start>>;
+let alice: LndClient;
+let addr: string;
+beforeAll(async () => {
+  mesh = await start();
+  alice = new LndClient(mesh.alice.lnd);
+  addr = (await new LndClient(mesh.bob.lnd).call(method.newAddress)).address;
+  await mesh.faucet('alice', 1_000_000n);
+}, 60_000);
+afterAll(() => mesh.stop());
+
+test('a withdrawal costs what was estimated, and is reported when it is sent and when it confirms', async () => {
+  const sent = alice.stream(method.subscribeTransactions);
+  const { feeSat, inputs } = await alice.call(method.estimateFee, { AddrToAmount: { [addr]: 50_000n }, targetConf: 6 });
+  const { txid } = await alice.call(method.sendCoins, { addr, amount: 50_000n, label: 'rent', minConfs: 1 });
+  const changeSat = 950_000n - feeSat;
+  const first = await sent.next();
+  expect(first).toMatchObject({ txHash: txid, amount: -50_000n - feeSat, totalFees: feeSat, numConfirmations: 0, label: 'rent' });
+  expect(first.previousOutpoints).toMatchObject([{ outpoint: `${inputs[0]!.txidStr}:${inputs[0]!.outputIndex}`, isOurOutput: true }]);
+  expect(first.outputDetails.find(({ isOurAddress }) => !isOurAddress)).toMatchObject({ address: addr, amount: 50_000n });
+  expect(Transaction.fromHex(first.rawTxHex).getId()).toBe(txid);
+  expect(await alice.call(method.walletBalance)).toMatchObject({ confirmedBalance: 0n, unconfirmedBalance: changeSat });
+  expect((await alice.call(WalletKit.method.listUnspent, { unconfirmedOnly: true })).utxos).toMatchObject([{ amountSat: changeSat }]);
+  expect((await alice.call(method.listUnspent, { minConfs: 1, maxConfs: 9 })).utxos).toEqual([]);
+  await mesh.mine(1);
+  const { blockHash, blockHeight } = await mesh.alice.getinfo();
+  const second = await sent.next();
+  expect(second).toMatchObject({ txHash: txid, numConfirmations: 1, blockHash, blockHeight });
+  expect(second.timeStamp).toBe(BigInt((await mesh.alice.transactions()).transactions[0]!.time!));
+  sent.cancel();
+});
+
+test('GetTransactions lists the newest first, and pages from the oldest', async () => {
+  const amounts = async (request: object) =>
+    (await alice.call(method.getTransactions, request)).transactions.map(({ amount }) => (amount > 0n ? 'in' : 'out'));
+  const { blockHeight } = await mesh.alice.getinfo();
+  expect(await amounts({})).toEqual(['out', 'in']);
+  expect(await amounts({ maxTransactions: 1 })).toEqual(['in']);
+  expect(await amounts({ indexOffset: 1 })).toEqual(['out']);
+  expect(await amounts({ startHeight: blockHeight, endHeight: -1 })).toEqual(['out']);
+  expect(await amounts({ endHeight: blockHeight - 1 })).toEqual(['in']);
+});
+
+test('unconfirmed change is spent only if the request allows it', async () => {
+  const request = { addr, amount: 10_000n, satPerVbyte: 1n };
+  await alice.call(method.sendCoins, request);
+  await expect(alice.call(method.sendCoins, request)).rejects.toThrow('insufficient funds available to construct');
+  const outpoints = (await alice.call(WalletKit.method.listUnspent)).utxos.map(({ outpoint }) => outpoint!);
+  await expect(alice.call(method.sendCoins, { addr, sendAll: true, outpoints })).rejects.toThrow('is unconfirmed');
+  const all = alice.call(method.sendCoins, { addr, sendAll: true, spendUnconfirmed: true });
+  await expect(all).rejects.toThrow('the field spend_unconfirmed');
+  await alice.call(method.sendCoins, { spendUnconfirmed: true, ...request });
+  await mesh.mine(1);
+});
+
+test('a frozen UTXO counts as locked, and is not listed', async () => {
+  const [{ outpoint = '', amountSat = 0n } = {}] = (await mesh.alice.utxos()).utxos;
+  await mesh.alice.freezeutxo({ utxos: [outpoint] });
+  expect(await alice.call(method.walletBalance)).toMatchObject({ totalBalance: 0n, lockedBalance: amountSat });
+  expect((await alice.call(WalletKit.method.listUnspent)).utxos).toEqual([]);
+  await mesh.alice.unfreezeutxo({ utxos: [outpoint] });
+  await alice.call(method.sendCoins, { addr, sendAll: true });
+  expect((await alice.call(method.walletBalance)).totalBalance).toBe(0n);
+});
+
+test('an address type, an account or a message that the wallet lacks is refused', async () => {
+  await expect(alice.call(method.newAddress, { type: AddressType.TAPROOT_PUBKEY })).rejects.toThrow('the field type');
+  await expect(alice.call(method.walletBalance, { account: 'savings' })).rejects.toThrow("'savings' not found");
+  await expect(alice.call(method.signMessage, { msg: Uint8Array.of(0xff) })).rejects.toThrow('the field msg');
+});
+
+test('a signature is valid for exactly the bytes that were signed', async () => {
+  const msg = new TextEncoder().encode('\u{feff} grüße\n');
+  const { signature } = await alice.call(method.signMessage, { msg });
+  expect(await alice.call(method.verifyMessage, { msg, signature })).toMatchObject({ valid: true, pubkey: mesh.alice.nodeId });
+  expect((await alice.call(method.verifyMessage, { msg: msg.subarray(3), signature })).valid).toBe(false);
+});
+
+test('block notifications start at the tip or after a given block, and repeat the heights of a reorg', async () => {
+  const { registerBlockEpochNtfn } = ChainNotifier.method;
+  const blocks = alice.stream(registerBlockEpochNtfn);
+  const tip = await blocks.next();
+  expect(displayHash(tip.hash)).toBe((await mesh.alice.getinfo()).blockHash);
+  await mesh.mine(2);
+  const mined = [await blocks.next(), await blocks.next()];
+  const backlog = alice.stream(registerBlockEpochNtfn, tip);
+  expect([await backlog.next(), await backlog.next()]).toEqual(mined);
+  await mesh.reorg(2);
+  const replacement = await blocks.next();
+  expect(replacement.height).toBe(tip.height + 1);
+  expect(replacement.hash).not.toEqual(mined[0]!.hash);
+  const afterStale = alice.stream(registerBlockEpochNtfn, mined[1]);
+  let block = await afterStale.next();
+  while (block.height < replacement.height) block = await afterStale.next();
+  expect(block).toEqual(replacement);
+});
