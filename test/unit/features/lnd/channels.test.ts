@@ -42,7 +42,8 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => mesh.stop());
 
-const channelsOf = async (name: string) => (await new LndClient(mesh.node(name).lnd).call(method.listChannels)).channels;
+const channelsOf = async (name: string) =>
+  (await new LndClient(mesh.node(name).lnd).call(method.listChannels)).channels;
 const pointOf = (text: string) => ({
   fundingTxid: { case: 'fundingTxidStr' as const, value: text.slice(0, 64) },
   outputIndex: Number(text.slice(65)),
@@ -108,7 +109,9 @@ test('HTLCs in flight and dust are counted as in the commitment, also of a zero-
       hashes.push(paymentHash);
       const { invoice = '' } = await mesh.bob.holdinvoice({ amountMsat, paymentHash });
       void mesh.node(name).pay({ invoice });
-      await expect.poll(async () => (await channelsOf(name))[0]!.pendingHtlcs.filter((htlc) => htlc.lockedIn)).toHaveLength(hashes.length);
+      await expect
+        .poll(async () => (await channelsOf(name))[0]!.pendingHtlcs.filter((htlc) => htlc.lockedIn))
+        .toHaveLength(hashes.length);
       await expectTrueFigures(name);
     }
     const client = new LndClient(mesh.node(name).lnd);
@@ -211,15 +214,23 @@ test('a channel is opened, spliced and closed, and the streams and lists follow 
   const pending = (await closing.next()).update;
   const closingTxid = pending.case === 'closePending' ? displayHash(pending.value.txid) : '';
   const [waiting] = (await alice.call(method.pendingChannels, { includeRawTx: true })).waitingCloseChannels;
-  expect([waiting!.closingTxid, Transaction.fromHex(waiting!.closingTxHex).getId()]).toEqual([closingTxid, closingTxid]);
+  expect([waiting!.closingTxid, Transaction.fromHex(waiting!.closingTxHex).getId()]).toEqual([
+    closingTxid,
+    closingTxid,
+  ]);
   expect(await withCarol()).toEqual([]);
   await mesh.mine(1);
-  expect(await closing.all()).toMatchObject([{ update: { value: { success: true, remoteCloseOutput: { amountSat: 1_000n } } } }]);
+  expect(await closing.all()).toMatchObject([
+    { update: { value: { success: true, remoteCloseOutput: { amountSat: 1_000n } } } },
+  ]);
   expect(await next(3)).toEqual(['INACTIVE_CHANNEL', 'CLOSED_CHANNEL', 'FULLY_RESOLVED_CHANNEL']);
   const closed = { channelPoint, closingTxHash: closingTxid, settledBalance: 1_000n, closeInitiator: Initiator.REMOTE };
   expect((await carol.call(method.closedChannels)).channels).toMatchObject([closed]);
   expect((await carol.call(method.closedChannels, { breach: true })).channels).toEqual([]);
-  expect(await carol.call(method.pendingChannels)).toMatchObject({ totalLimboBalance: 0n, pendingForceClosingChannels: [] });
+  expect(await carol.call(method.pendingChannels)).toMatchObject({
+    totalLimboBalance: 0n,
+    pendingForceClosingChannels: [],
+  });
 });
 
 test('only a force close works while the peer is offline, and it is pending until its output is swept', async () => {
@@ -230,7 +241,9 @@ test('only a force close works while the peer is offline, and it is pending unti
   await expect(alice.call(method.closeChannel, { channelPoint })).rejects.toThrow('while peer is offline');
   const closing = alice.stream(method.closeChannel, { channelPoint, force: true });
   expect((await closing.next()).update.case).toBe('closePending');
-  expect((await alice.call(method.pendingChannels)).waitingCloseChannels).toMatchObject([{ limboBalance: localBalance }]);
+  expect((await alice.call(method.pendingChannels)).waitingCloseChannels).toMatchObject([
+    { limboBalance: localBalance },
+  ]);
   await mesh.mine(1);
   expect((await closing.next()).update.case).toBe('chanClose');
   expect(await next(2)).toEqual(['INACTIVE_CHANNEL', 'CLOSED_CHANNEL']);

@@ -26,12 +26,25 @@ test('a withdrawal costs what was estimated, and is reported when it is sent and
   const { txid } = await alice.call(method.sendCoins, { addr, amount: 50_000n, label: 'rent', minConfs: 1 });
   const changeSat = 950_000n - feeSat;
   const first = await sent.next();
-  expect(first).toMatchObject({ txHash: txid, amount: -50_000n - feeSat, totalFees: feeSat, numConfirmations: 0, label: 'rent' });
-  expect(first.previousOutpoints).toMatchObject([{ outpoint: `${inputs[0]!.txidStr}:${inputs[0]!.outputIndex}`, isOurOutput: true }]);
-  expect(first.outputDetails.find(({ isOurAddress }) => !isOurAddress)).toMatchObject({ address: addr, amount: 50_000n });
+  expect(first).toMatchObject({
+    txHash: txid,
+    amount: -50_000n - feeSat,
+    totalFees: feeSat,
+    numConfirmations: 0,
+    label: 'rent',
+  });
+  expect(first.previousOutpoints).toMatchObject([
+    { outpoint: `${inputs[0]!.txidStr}:${inputs[0]!.outputIndex}`, isOurOutput: true },
+  ]);
+  expect(first.outputDetails.find(({ isOurAddress }) => !isOurAddress)).toMatchObject({
+    address: addr,
+    amount: 50_000n,
+  });
   expect(Transaction.fromHex(first.rawTxHex).getId()).toBe(txid);
   expect(await alice.call(method.walletBalance)).toMatchObject({ confirmedBalance: 0n, unconfirmedBalance: changeSat });
-  expect((await alice.call(WalletKit.method.listUnspent, { unconfirmedOnly: true })).utxos).toMatchObject([{ amountSat: changeSat }]);
+  expect((await alice.call(WalletKit.method.listUnspent, { unconfirmedOnly: true })).utxos).toMatchObject([
+    { amountSat: changeSat },
+  ]);
   expect((await alice.call(method.listUnspent, { minConfs: 1, maxConfs: 9 })).utxos).toEqual([]);
   await mesh.mine(1);
   const { blockHash, blockHeight } = await mesh.alice.getinfo();
@@ -83,7 +96,10 @@ test('an address type, an account or a message that the wallet lacks is refused'
 test('a signature is valid for exactly the bytes that were signed', async () => {
   const msg = new TextEncoder().encode('\u{feff} grüße\n');
   const { signature } = await alice.call(method.signMessage, { msg });
-  expect(await alice.call(method.verifyMessage, { msg, signature })).toMatchObject({ valid: true, pubkey: mesh.alice.nodeId });
+  expect(await alice.call(method.verifyMessage, { msg, signature })).toMatchObject({
+    valid: true,
+    pubkey: mesh.alice.nodeId,
+  });
   expect((await alice.call(method.verifyMessage, { msg: msg.subarray(3), signature })).valid).toBe(false);
 });
 
