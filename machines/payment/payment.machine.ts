@@ -82,6 +82,8 @@ const CHAIN_OLD: PaymentFailure = {
   advice: 'Try again when it has them; `runnel doctor` says what it waits for',
 };
 
+const CANCELED: PaymentFailure = { code: 'canceled', message: 'the caller canceled the payment' };
+
 /** Ignores an event about a part that has already succeeded or failed. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
 
@@ -185,6 +187,7 @@ export const paymentMachine = setup({
       return { data: { failure: afterAttempts(data, isPaused ? CHANNEL_PAUSED : CHANNELS_FULL) } };
     }),
     notePeerOffline: always((data) => ({ data: { failure: afterAttempts(data, PEER_OFFLINE) } })),
+    noteCanceled: always(() => ({ data: { failure: CANCELED } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
     reportUnexpected,
   },
@@ -226,6 +229,10 @@ export const paymentMachine = setup({
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
+        cancel: [
+          { guard: 'isNothingOut', target: 'failed', actions: 'noteCanceled' },
+          { target: 'failing', actions: 'noteCanceled' },
+        ],
         giveUp: [
           { guard: not('isNothingOut'), target: 'failing', actions: 'noteBusy' },
           { guard: 'isRouteBusy', target: 'failed', actions: 'noteBusy' },
@@ -263,6 +270,7 @@ export const paymentMachine = setup({
         '(BOLT 2, "Forwarding HTLCs")',
       on: {
         htlcOffered: {},
+        cancel: { target: 'failing', actions: 'noteCanceled' },
         htlcFulfilled: fulfilled,
         partFailed: [stale, ...end, { target: 'routing', actions: ['notePartFailure', 'findRoutes'] }],
       },

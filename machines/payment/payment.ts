@@ -19,6 +19,8 @@ export interface PaymentFailure {
   readonly shortChannelId?: bigint;
   /** True if the payment part failed before its HTLC left our node. Such a failure says nothing about the route. */
   readonly isLocal?: true;
+  /** The failure message of BOLT 4. It is kept only for a route that the caller gave, who must plan the next one. */
+  readonly wire?: Uint8Array;
 }
 
 /** A part is one HTLC of a payment. Failed parts stay in `PaymentData.parts`, as a record of the payment's attempts. */
@@ -93,6 +95,8 @@ export type PaymentEvent =
       readonly isPaused?: boolean;
       readonly isRouteBusy?: boolean;
     }
+  /** The caller wants no further attempt. The parts that are in flight may still succeed. */
+  | { readonly type: 'cancel' }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }
   | { readonly type: 'htlcFulfilled'; readonly part: number; readonly paymentPreimage: Uint8Array }
   /**

@@ -17,7 +17,15 @@ import { ALICE, BOB, HASH, INVOICE } from './examples.ts';
 import { keyFlag, paymentKey } from './idempotency.ts';
 import { examplePayment, limitFlags, limitsOfPayment, maxParts, payment, paymentLabel } from './payments.ts';
 import { recordsToSend } from './records.ts';
-import { circular, finalCltvDelta, finalCltvFlag, steeringFields, steeringFlags } from './steering.ts';
+import {
+  circular,
+  finalCltvDelta,
+  finalCltvFlag,
+  hintsFlag,
+  payerHints,
+  steeringFields,
+  steeringFlags,
+} from './steering.ts';
 
 /** BOLT 4, "Initialization of `attribution_data`": a route has at most this many hops. */
 const MAX_HOPS = 20;
@@ -51,13 +59,14 @@ export const manualPaymentsMethods = {
       ...limitsOfPayment,
       maxParts,
       ...steeringFields,
+      ...payerHints,
       circular,
       ...once,
     }),
     output: payment,
     cli: {
       args: ['nodeId', 'amountMsat', 'paymentHash'],
-      flags: { amountMsat: '<sat>', ...hashFlags, ...limitFlags, ...steeringFlags, ...keyFlag },
+      flags: { amountMsat: '<sat>', ...hashFlags, ...limitFlags, ...steeringFlags, ...hintsFlag, ...keyFlag },
       example: `runnel payhash ${BOB} 1000 ${HASH}`,
     },
     example: {

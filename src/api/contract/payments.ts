@@ -24,7 +24,15 @@ import { history, pageEnd, paidWithin, transfers } from './lists.ts';
 import { payerFlags, payerTerms, requestFacts } from './offer-fields.ts';
 import { purchaseTerms } from './purchase-terms.ts';
 import { recordsToSend } from './records.ts';
-import { circular, steeringFields, steeringFlags } from './steering.ts';
+import {
+  circular,
+  finalCltvDelta,
+  finalCltvFlag,
+  hintsFlag,
+  payerHints,
+  steeringFields,
+  steeringFlags,
+} from './steering.ts';
 
 const hop = z
   .object({
@@ -295,6 +303,8 @@ export const paymentsMethods = {
       ...limitsOfPayment,
       maxParts,
       ...steeringFields,
+      ...payerHints,
+      records: recordsToSend,
       circular,
       amp: z.boolean().optional().meta({ description: 'Pay an AMP invoice, which yields no proof of payment' }),
       again: z
@@ -310,7 +320,15 @@ export const paymentsMethods = {
     output: payment,
     cli: {
       args: ['invoice'],
-      flags: { amountMsat: '--amount <sat>', ...keyFlag, ...payerFlags, ...limitFlags, ...steeringFlags },
+      flags: {
+        amountMsat: '--amount <sat>',
+        ...keyFlag,
+        ...payerFlags,
+        ...limitFlags,
+        ...steeringFlags,
+        ...hintsFlag,
+        records: '--data <type=hex>',
+      },
       example: `runnel pay ${INVOICE} --max-fee 10`,
     },
     example: { input: { invoice: INVOICE, maxFeeMsat: '10000' }, output: examplePayment },
@@ -336,13 +354,23 @@ export const paymentsMethods = {
         description: 'With `amp`: maximum number of parts in flight at once, 1 to 16 (default: 16)',
       }),
       ...steeringFields,
+      ...payerHints,
+      finalCltvDelta: finalCltvDelta(42),
       label: paymentLabel,
       idempotencyKey: paymentKey,
     }),
     output: payment,
     cli: {
       args: ['nodeId', 'amountMsat'],
-      flags: { amountMsat: '<sat>', records: '--data <type=hex>', ...keyFlag, ...limitFlags, ...steeringFlags },
+      flags: {
+        amountMsat: '<sat>',
+        records: '--data <type=hex>',
+        ...keyFlag,
+        ...limitFlags,
+        ...steeringFlags,
+        ...hintsFlag,
+        ...finalCltvFlag,
+      },
       example: `runnel keysend ${BOB} 1000`,
     },
     example: {

@@ -38,3 +38,11 @@ export const finalCltvDelta = (byDefault: number) =>
     .optional()
     .meta({ description: `The payee's min_final_cltv_expiry_delta, in blocks (default: ${byDefault})` });
 export const finalCltvFlag = { finalCltvDelta: '--final-cltv-delta <blocks>' };
+
+export const payerHints = {
+  routeHints: z
+    .array(z.string().max(1_000))
+    .optional()
+    .meta({ description: 'Further route hints to the payee, in the form that `invoice` takes' }),
+};
+export const hintsFlag = { routeHints: '--route-hints <hints>' };

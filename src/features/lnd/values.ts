@@ -25,3 +25,9 @@ export function amountOf(amountSat: bigint, amountMsat: bigint): Msat {
   if (amountSat < 0n || amountMsat < 0n) throw failure('amount cannot be negative');
   return amountSat === 0n ? amountMsat : toMsat(amountSat);
 }
+
+/** Reads a payment hash, and returns it in hex. */
+export function hashOf(bytes: Uint8Array): string {
+  if (bytes.length !== 32) throw failure(`invalid hash length of ${bytes.length}, want 32`);
+  return hexOf(bytes);
+}

@@ -220,6 +220,13 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.getPayment(await this.#actors.begin(() => this.#starter.payHash(call, tokenId)));
   }
 
+  /** Makes no further attempt for this payment. If the node stops first, the payment goes on until its deadline. */
+  cancelPayment(paymentHash: Uint8Array, paymentIndex: number | undefined): void {
+    const { payments } = this.#actors;
+    if (payments.retrying(paymentHash, paymentIndex) !== undefined)
+      this.#actors.command(() => payments.cancel(paymentHash, paymentIndex)).catch(() => {});
+  }
+
   /** Sends one part of a payment over the caller's route, and resolves with its number. Rejects as `pay` does. */
   async sendRoute(call: GivenRouteCall, tokenId?: number): Promise<readonly [PaymentRecord, attempt: number]> {
     const { paymentHash, number } = await this.#actors.begin(() => this.#starter.sendRoute(call, tokenId));

@@ -11,6 +11,7 @@ import { findPayee } from '../refs/find-node.ts';
 import { keyFor, once } from './payment-keys.ts';
 import { begunView, defined } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
+import { payerHintsOf } from './route-hints.ts';
 import { steeringVia, withSteering } from './steering.ts';
 
 type HashTerms = Pick<Input<'payhash'>, 'paymentSecret' | 'finalCltvDelta' | 'records'>;
@@ -18,10 +19,13 @@ type HashTerms = Pick<Input<'payhash'>, 'paymentSecret' | 'finalCltvDelta' | 're
 /** The API's methods that pay a hash, and that send over a given route. */
 export function manualPaymentsApi(node: ApiNode): Pick<NodeApi, 'payhash' | 'sendroute'> {
   return {
-    async payhash({ nodeId, paymentHash, paymentSecret, finalCltvDelta, records, idempotencyKey, ...input }, caller) {
+    async payhash(
+      { nodeId, paymentHash, paymentSecret, finalCltvDelta, records, routeHints, idempotencyKey, ...input },
+      caller,
+    ) {
       const payee = { nodeId: findPayee(node, nodeId), paymentHash: bytesOf(paymentHash) };
       const key = keyFor(idempotencyKey, ['hash', payee.nodeId, paymentHash], input.amountMsat, caller?.id);
-      const terms = hashTermsOf({ paymentSecret, finalCltvDelta, records });
+      const terms = { ...hashTermsOf({ paymentSecret, finalCltvDelta, records }), ...payerHintsOf(routeHints) };
       const call = () => ({ ...defined({ key, ...withSteering(node, input) }), ...payee, ...terms });
       return begunView(node, await once(node, key, () => node.payments.payHash(call(), caller?.id)));
     },

@@ -23,6 +23,8 @@ import { findHash } from '../refs/find-hash.ts';
 import { keyOf } from './payment-keys.ts';
 import { begunView, defined, paymentView, routeView } from './payment-views.ts';
 import { WaySearch, type Candidate } from './payment-ways.ts';
+import { readRecord } from './record-views.ts';
+import { payerHintsOf } from './route-hints.ts';
 import { noRouteError } from './routes-api.ts';
 import { withSteering } from './steering.ts';
 
@@ -112,7 +114,8 @@ function earlierPayment({ payments }: ApiNode, search: WaySearch, tokenId?: numb
 /** Pays a request. If it may have several ways, this waits for the end of each payment before it begins the next. */
 async function payRequest(node: ApiNode, input: PayInput, tokenId: number | undefined, hangup = new Hangup()) {
   const { payments, options } = node;
-  const { quantity, payerNote, invoice: text, ...request } = withSteering(node, input);
+  const { quantity, payerNote, invoice: text, routeHints, records, ...terms } = withSteering(node, input);
+  const request = { customRecords: records?.map(readRecord), ...payerHintsOf(routeHints), ...terms };
   if (request.again === true && request.amp !== true)
     throw new ApiError('invalid', 'invalid_request', '--again needs --amp, since no other invoice may be paid twice');
   const { amountMsat, timeoutSeconds = DEFAULT_TIMEOUT_SECONDS } = request;

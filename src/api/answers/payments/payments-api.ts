@@ -23,6 +23,7 @@ import { pageOf } from './list-query.ts';
 import { keyFor, once } from './payment-keys.ts';
 import { defined, newInvoiceView, paymentView } from './payment-views.ts';
 import { readRecord } from './record-views.ts';
+import { payerHintsOf } from './route-hints.ts';
 import { withSteering } from './steering.ts';
 
 type Methods = Pick<NodeApi, 'invoice' | 'invoices' | 'keysend' | 'payments' | 'payment' | 'onion' | 'label'>;
@@ -81,12 +82,12 @@ export function paymentsApi(node: ApiNode): Methods {
       await payments.setLabel(found, label === '' ? undefined : label);
       return { paymentHash: hexOf(found), ...(label !== '' && { label }) };
     },
-    keysend: async ({ nodeId, records = [], idempotencyKey, ...input }, caller) => {
+    keysend: async ({ nodeId, records = [], routeHints, idempotencyKey, ...input }, caller) => {
       if (input.amp === true ? input.preimage !== undefined : (input.maxParts ?? 1) > 1)
         throw new ApiError('invalid', 'invalid_request', 'several parts need --amp, and --amp excludes --preimage');
       const payee = findPayee(node, nodeId);
       const key = keyFor(idempotencyKey, [payee, input.preimage, ...records], input.amountMsat, caller?.id);
-      const terms = { nodeId: payee, customRecords: records.map(readRecord) };
+      const terms = { nodeId: payee, customRecords: records.map(readRecord), ...payerHintsOf(routeHints) };
       const call = () => ({ ...defined({ key, ...withSteering(node, input) }), ...terms });
       return view(await once(node, key, () => payments.keysend(call(), caller?.id)));
     },

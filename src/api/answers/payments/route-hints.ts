@@ -4,6 +4,8 @@ import { parseScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
 import { scidIn } from '../../../common/input/short-channel-id.ts';
+import { hintHop } from '../../../lightning/payments/sending/payable.ts';
+import type { RouteHintHop } from '../../../lightning/routing/route-request.ts';
 import { HOP_FORM, MAX_HINT_HOPS, MAX_HINTS } from '../../contract/invoices.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { invalidRequest } from '../../errors.ts';
@@ -18,6 +20,12 @@ export function readRouteHints(node: ApiNode, hints: readonly string[], caller: 
   if (hints.length > MAX_HINTS) throw invalid(`expected at most ${MAX_HINTS} route hints, got ${hints.length}`);
   return hints.map((hint) => readRouteHint(node, hint, caller));
 }
+
+/** Reads the hints that a payer adds. They lead to another node, so none can name a channel of ours by itself. */
+export const payerHintsOf = (hints: readonly string[] | undefined): { routeHints?: RouteHintHop[][] } =>
+  hints === undefined
+    ? {}
+    : { routeHints: hints.map((hint) => hint.split('+').map((hop) => hintHop(readHop(hop.trim())))) };
 
 function readRouteHint(node: ApiNode, text: string, caller: Token | undefined): RouteHint[] {
   const hops = text.split('+').map((hop) => hop.trim());

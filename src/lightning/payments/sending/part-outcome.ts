@@ -5,6 +5,7 @@ import type { Route } from '../../../../machines/payment/route.ts';
 import { readHoldTimes } from '../../../../protocols/onion/attribution.ts';
 import { readErrorPacket } from '../../../../protocols/onion/error-packet.ts';
 import {
+  encodeFailure,
   failureCode,
   failureFlags,
   failureFromMalformed,
@@ -43,6 +44,15 @@ export function readPartFailure(
       ? inBlindedPath(route, failure)
       : describe(route, hopIndex, failure),
   };
+}
+
+/** Any node of a route chooses the size of its failure. One with a `channel_update` has some 160 bytes. */
+const MAX_WIRE_BYTES = 512;
+
+/** Adds the failure message itself to a report. */
+export function withWire({ outcome, failure }: PartReport): PartReport {
+  const wire = outcome.type === 'failed' ? encodeFailure(outcome.failure) : undefined;
+  return { outcome, failure: wire === undefined || wire.length > MAX_WIRE_BYTES ? failure : { wire, ...failure } };
 }
 
 /**

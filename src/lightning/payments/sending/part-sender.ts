@@ -23,6 +23,7 @@ import {
   notTaken,
   readPartFailure,
   readPartSuccess,
+  withWire,
   type PartReport,
 } from './part-outcome.ts';
 import type { PaymentSenderOptions } from './sender-options.ts';
@@ -105,7 +106,7 @@ export class PartSender {
     const { search } = payment;
     const overrides = this.#overrides.get(part.route) ?? search.request.policyOverrides ?? [];
     const report = readPartFailure(part.route, sharedSecretsOf(found), removal, overrides);
-    if (!isWrongReturn(search, report.outcome)) this.#failed(found, report);
+    if (!isWrongReturn(search, report.outcome)) this.#failed(found, search.guided ? withWire(report) : report);
     else {
       const exclude = exclusionsAfterWrongReturn(found, this.#options.directory);
       payment.search = { ...search, request: withAdvice(search.request, { retry: true, exclude }) };

@@ -99,7 +99,7 @@ const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, r
   routeHints: routeHints.map((hint) => hint.map(hintHop)),
 });
 
-const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });
+export const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });
 
 /**
  * Validates an invoice according to BOLT 12, "Invoices". The user may have pasted the invoice, in which case we do not

@@ -69,6 +69,13 @@ export class PaymentQueue {
     return undefined;
   }
 
+  /** Forgets a payment, whatever it waits for. */
+  drop(payment: LivePayment): void {
+    this.#timers.cancel(payment.key);
+    this.#forGraph.delete(payment);
+    for (const shortChannelId of this.channels()) this.#remove(shortChannelId, payment);
+  }
+
   clear(): void {
     this.#timers.clear();
     this.#byChannel.clear();

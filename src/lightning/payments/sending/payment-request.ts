@@ -10,7 +10,13 @@ import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
 import { RoutingError } from '../../routing/errors.ts';
 import { checkNodeId } from '../../routing/graph/channel.ts';
 import { finalPayloadExtraBytes, type PayeeDetails } from '../../routing/hop-payloads.ts';
-import { MAX_HTLC_CLTV, MAX_PARTS, type RouteRequest, type Steering } from '../../routing/route-request.ts';
+import {
+  MAX_HTLC_CLTV,
+  MAX_PARTS,
+  type RouteHintHop,
+  type RouteRequest,
+  type Steering,
+} from '../../routing/route-request.ts';
 import type { Weights } from '../../routing/weights.ts';
 import { blindedTails, ownInvoice, type PathReader } from '../blinding/blinded-tails.ts';
 import { PaymentError } from '../errors.ts';
@@ -36,7 +42,14 @@ export interface PaymentLimits {
   readonly steering?: Steering | undefined;
 }
 
-export interface PayRequest extends PaymentLimits {
+/** What a payer adds to the payment, with or without an invoice. */
+interface PayerExtras {
+  /** Custom TLV records for the payee. They must pass `checkCustomRecords`. */
+  readonly customRecords?: readonly RawRecord[];
+  readonly routeHints?: readonly (readonly RouteHintHop[])[];
+}
+
+export interface PayRequest extends PaymentLimits, PayerExtras {
   readonly invoice: string;
   /** The amount to pay. Required if the invoice has no amount. */
   readonly amountMsat?: Msat;
@@ -48,11 +61,10 @@ export interface PayRequest extends PaymentLimits {
   readonly isProbe?: boolean;
 }
 
-export interface KeysendRequest extends PaymentLimits {
+export interface KeysendRequest extends PaymentLimits, PayerExtras {
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
-  /** Custom TLV records for the payee. They must pass `checkCustomRecords`. */
-  readonly customRecords?: readonly RawRecord[];
+  readonly finalCltvDelta?: number;
   /** The preimage in hex, if the caller chooses it. */
   readonly preimage?: string;
   /** Pays by AMP instead of keysend, which allows several parts. */
@@ -63,7 +75,6 @@ export interface KeysendRequest extends PaymentLimits {
 export interface HashRequest extends Omit<KeysendRequest, 'preimage' | 'amp'>, Pick<PayRequest, 'circular'> {
   readonly paymentHash: Uint8Array;
   readonly paymentSecret?: Uint8Array | undefined;
-  readonly finalCltvDelta?: number;
 }
 
 /** A request to find a route without paying. */
@@ -132,7 +143,8 @@ const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_
  */
 export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHeight }: Moment): PaymentPlan {
   const invoice = readPayable(request.invoice, payer, nowMs);
-  const { paymentHash, payee, way } = invoice;
+  const { paymentHash, payee } = invoice;
+  const way = withExtras(invoice.way, request);
   const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
   const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? MAX_PARTS);
@@ -168,6 +180,14 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
     },
   };
   return request.amp === true ? asAmp(plan, request, payer.randomBytes) : plan;
+}
+
+function withExtras(way: Payable['way'], { customRecords = [], routeHints = [] }: PayerExtras): Payable['way'] {
+  if (customRecords.length === 0 && routeHints.length === 0) return way;
+  if ('paths' in way) throw new PaymentError('route_invalid', 'a blinded path takes neither route hints nor records');
+  checkCustomRecords(customRecords);
+  const details = { ...way.details, ...(customRecords.length > 0 && { customRecords }) };
+  return { ...way, details, routeHints: [...routeHints, ...way.routeHints] };
 }
 
 function checkAmp({ isAmp, way }: Payable, isWanted: boolean): void {
@@ -271,6 +291,7 @@ export function planWithoutInvoice(
       maxParts: 1,
       request: {
         ...routeRequestFor(request, blockHeight),
+        ...(request.routeHints && { routeHints: request.routeHints }),
         finalPayloadExtraBytes: finalPayloadExtraBytes(details, amountMsat),
       },
     },

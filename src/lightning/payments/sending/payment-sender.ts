@@ -95,6 +95,20 @@ export class PaymentSender {
     this.#send(payment, { type: 'search' });
   }
 
+  /** Returns the payment if it would make further attempts. A later payment of the same hash has another index. */
+  retrying(paymentHash: Uint8Array, paymentIndex: number | undefined): LivePayment | undefined {
+    const payment = this.#live.get(hashKey(paymentHash));
+    const isRetrying = payment?.actor.state === 'waiting' || payment?.actor.state === 'queued';
+    return isRetrying && payment.paymentIndex === paymentIndex ? payment : undefined;
+  }
+
+  cancel(paymentHash: Uint8Array, paymentIndex: number | undefined): void {
+    const payment = this.retrying(paymentHash, paymentIndex);
+    if (payment === undefined) return;
+    this.#queue.drop(payment);
+    this.#send(payment, { type: 'cancel' });
+  }
+
   /** Returns the part that makes a new one unnecessary: one that has paid the hash, or that the same key has sent. */
   earlierPart(paymentHash: Uint8Array, key: IdempotencyKey | undefined): number | undefined {
     const live = this.#live.get(hashKey(paymentHash));

@@ -1,7 +1,7 @@
 import { concat, equals } from 'uint8arrays';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { updateDirection, verifyChannelUpdate } from '../../../../protocols/gossip/channel-update.ts';
-import { decodeGossip, isGossip } from '../../../../protocols/gossip/gossip-message.ts';
+import { decodeGossip, isGossip, type GossipOf } from '../../../../protocols/gossip/gossip-message.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { MESSAGE_TYPE_NUMBERS } from '../../../../protocols/wire/messages.ts';
@@ -18,15 +18,25 @@ export function readVerifiedUpdate(
   nodeId: NodeId,
   edge: ChannelDirection,
 ): EdgePolicy | undefined {
-  if (bytes.length === 0) return undefined;
+  const gossip = readUpdateOfFailure(bytes);
+  if (gossip === undefined) return undefined;
   try {
-    const gossip = decodeGossip(withType(bytes));
-    if (!isGossip(gossip, 'channel_update')) return undefined;
     const { message } = gossip;
     const isAboutEdge = message.shortChannelId === edge.shortChannelId && updateDirection(message) === edge.direction;
     if (!isAboutEdge || !equals(message.chainHash, chainHash)) return undefined;
     verifyChannelUpdate(gossip, bytesOf(nodeId));
     return policyOf(message);
+  } catch (error) {
+    if (error instanceof RunnelError) return undefined;
+    throw error;
+  }
+}
+
+/** Decodes the `channel_update` of a failure message, and checks nothing. */
+export function readUpdateOfFailure(bytes: Uint8Array): GossipOf<'channel_update'> | undefined {
+  try {
+    const gossip = bytes.length === 0 ? undefined : decodeGossip(withType(bytes));
+    return gossip !== undefined && isGossip(gossip, 'channel_update') ? gossip : undefined;
   } catch (error) {
     if (error instanceof RunnelError) return undefined;
     throw error;
