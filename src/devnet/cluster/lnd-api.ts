@@ -1,6 +1,5 @@
 /** Gives the nodes of a cluster lnd's API. */
 import { readFileSync } from 'node:fs';
-import { z } from 'zod';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import {
   certificatePath,
@@ -9,19 +8,22 @@ import {
   readEndpoints,
   type MacaroonKind,
 } from '../../adapters/lnd/folder.ts';
+import { shellWord } from '../../adapters/process/shell.ts';
+import { lndconnectLink } from '../../features/lnd/lndconnect.ts';
 import { freePorts, isPortFree, reservePorts } from './ports.ts';
 
-const file = z.object({ path: z.string(), hex: z.string() });
+/** A file in each form that a program may ask for. */
+type Forms = Readonly<Record<'path' | 'hex' | 'base64', string>>;
 
 /** What a program for lnd needs to reach a node. */
-export const lndDetailsSchema = z.object({
-  folder: z.string(),
-  grpc: z.string(),
-  rest: z.string(),
-  cert: file,
-  macaroons: z.object({ admin: file, readonly: file, invoice: file }),
-});
-export type LndDetails = z.output<typeof lndDetailsSchema>;
+export interface LndDetails {
+  readonly grpc: string;
+  readonly rest: string;
+  /** A command line for a shell. */
+  readonly lncli: string;
+  readonly cert: Forms;
+  readonly macaroons: Readonly<Record<MacaroonKind, Forms & { readonly link: string }>>;
+}
 
 /** Returns the flags that turn both ports on. A kept node has the same ports again, since apps hold them. */
 export async function lndFlagsFor(dataDir: string): Promise<string[]> {
@@ -35,13 +37,22 @@ export async function lndFlagsFor(dataDir: string): Promise<string[]> {
 
 export function readLndDetails(dataDir: string): LndDetails {
   const { grpc = '', rest = '' } = readEndpoints(dataDir);
-  const read = (path: string): z.output<typeof file> => ({ path, hex: readFileSync(path, 'hex') });
-  const macaroon = (kind: MacaroonKind): z.output<typeof file> => read(macaroonPath(dataDir, 'regtest', kind));
+  const formsOf = (path: string): Forms => ({
+    path,
+    hex: readFileSync(path, 'hex'),
+    base64: readFileSync(path, 'base64'),
+  });
+  const cert = formsOf(certificatePath(dataDir));
+  const macaroon = (kind: MacaroonKind): LndDetails['macaroons'][MacaroonKind] => {
+    const path = macaroonPath(dataDir, 'regtest', kind);
+    const link = lndconnectLink(new URL(rest).host, readFileSync(cert.path, 'utf8'), readFileSync(path));
+    return { link, ...formsOf(path) };
+  };
   return {
-    folder: lndFolder(dataDir),
     grpc,
     rest,
-    cert: read(certificatePath(dataDir)),
+    lncli: `lncli --lnddir ${shellWord(lndFolder(dataDir))} --network regtest --rpcserver ${grpc}`,
+    cert,
     macaroons: { admin: macaroon('admin'), readonly: macaroon('readonly'), invoice: macaroon('invoice') },
   };
 }

@@ -110,9 +110,13 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     };
   }
 
+  get servesLnd(): boolean {
+    return this.options.servesLnd === true;
+  }
+
   /** Where programs for lnd reach the node, if it serves their API. */
   get lnd(): LndDetails | undefined {
-    return this.options.servesLnd === true ? readLndDetails(this.#leader.options.dataDir) : undefined;
+    return this.servesLnd ? readLndDetails(this.#leader.options.dataDir) : undefined;
   }
 
   /** Undefined for a node of Runnel. */

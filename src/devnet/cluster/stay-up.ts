@@ -98,10 +98,21 @@ ${page}${cheating}Try this in another terminal:
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
 ${buying}${watching}${own}  ${first} --help${steering}
-${failoverHints(cluster, dashboard !== undefined)}
+${failoverHints(cluster, dashboard !== undefined)}${lndHints(cluster)}
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})
 Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(state.path)} to continue` : ' and deletes their data'}.`;
+}
+
+function lndHints({ nodes }: Cluster): string {
+  const node = nodes.find(({ servesLnd }) => servesLnd);
+  if (node?.lnd === undefined) return '';
+  return `
+The nodes serve lnd's API. The folder lnd in each node's data folder has its certificate, macaroons and endpoints.json:
+
+  ${node.lnd.lncli} getinfo
+  ${node.name} lnd create --budget-sat 10000   # a macaroon with a budget, as an lndconnect link
+`;
 }
 
 function failoverHints({ standby }: Cluster, takesCommands: boolean): string {

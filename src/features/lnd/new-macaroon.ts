@@ -1,9 +1,9 @@
-import { toString } from 'uint8arrays';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { newTokenOf, tokenView } from '../../api/answers/tokens-api.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Input, Output } from '../all/contract.ts';
+import { lndconnectLink } from './lndconnect.ts';
 import type { LndService } from './serving/service.ts';
 
 /** Where clients reach lnd's API. */
@@ -34,12 +34,7 @@ export async function newMacaroon(
   const macaroon = macaroons.of(token);
   const place =
     host === undefined ? address : `${host.includes(':') ? `[${host}]` : host}:${fromHostPort(address)?.port}`;
-  // The link has the certificate's DER and the macaroon in base64url without padding.
-  const cert = endpoints.cert
-    .replace(/-----[A-Z ]+-----|[\s=]/g, '')
-    .replaceAll('+', '-')
-    .replaceAll('/', '_');
-  const uri = `lndconnect://${place}?cert=${cert}&macaroon=${toString(macaroon, 'base64url')}`;
+  const uri = lndconnectLink(place, endpoints.cert, macaroon);
   await node.gate.passed();
   return { ...tokenView(node, token), macaroon: hexOf(macaroon), uri };
 }

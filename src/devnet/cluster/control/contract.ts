@@ -38,7 +38,9 @@ export const meshSchema = z.object({
    * `preparing` while the cluster makes the payments that it checks to the msat. Nobody else may change anything then.
    */
   phase: z.enum(['preparing', 'ready']),
-  nodes: z.array(daemon.extend({ nodeId, implementation: z.enum(implementations).optional() })),
+  nodes: z.array(
+    daemon.extend({ nodeId, implementation: z.enum(implementations).optional(), servesLnd: z.boolean().optional() }),
+  ),
   tower: tower.optional(),
   /** The cheat that is being played, or the last one. */
   cheat: cheat.optional(),

@@ -141,6 +141,7 @@ export class ClusterControl {
         name: node.name,
         nodeId: node.id,
         ...(node.implementation && { implementation: node.implementation }),
+        ...(node.servesLnd === true && { servesLnd: true }),
         state: this.#stateOf(node),
         apiPort: node.apiPort,
       })),

@@ -10,7 +10,7 @@ export type ControlledDaemon = Pick<
 
 export type ControlledNode = ControlledDaemon &
   Pick<NodeProcess, 'id' | 'address'> &
-  Partial<Pick<NodeProcess, 'implementation'>>;
+  Partial<Pick<NodeProcess, 'implementation' | 'servesLnd' | 'lnd'>>;
 
 export function assertUp({ name, state }: ControlledDaemon): void {
   if (state === 'up') return;

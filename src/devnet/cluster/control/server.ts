@@ -1,9 +1,9 @@
-/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isAbsolute } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { z } from 'zod';
+/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { ApiError } from '../../../api/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { addDashboard } from '../../../daemon/http/dashboard-files.ts';
@@ -57,6 +57,11 @@ export async function startControlServer({
     app.route({ method, url: path, handler: answer });
   });
   if (snapshots !== undefined) addSnapshotRoutes(routes, snapshots);
+  app.get<{ Params: { name: string } }>('/cluster/nodes/:name/lnd', async ({ params }) => {
+    const { name, lnd } = control.node(params.name);
+    if (lnd !== undefined) return lnd;
+    throw new ApiError('refused', 'lnd_api_off', `${name} does not serve lnd's API`, { hint: 'start with --lnd-api' });
+  });
   await addDashboard(app, { kind: 'cluster', version });
   const closeProxy = await addProxy(app, control);
   server.addStream('/cluster/events', new MessageStream(control, logger));

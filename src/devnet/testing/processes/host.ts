@@ -184,6 +184,5 @@ export class ProcessHost {
 function lndAccessOf({ name, lnd }: NodeProcess): LndAccess {
   if (lnd === undefined)
     throw new MeshError('lnd_api_off', `${name} does not serve lnd's API: on processes, start with { lndApi: true }`);
-  const cert = Buffer.from(lnd.cert.hex, 'hex').toString('base64');
-  return { socket: lnd.grpc, rest: lnd.rest, cert, macaroon: lnd.macaroons.admin.hex };
+  return { socket: lnd.grpc, rest: lnd.rest, cert: lnd.cert.base64, macaroon: lnd.macaroons.admin.hex };
 }

@@ -65,6 +65,7 @@ export interface ClusterNode extends ClusterDaemon {
   readonly nodeId: string;
   /** Absent for a node of Runnel. */
   readonly implementation?: Implementation;
+  readonly servesLnd?: boolean;
 }
 export interface ClusterTower extends ClusterDaemon {
   readonly watches: readonly { readonly nodeId: string; readonly connected: boolean; readonly numChannels: number }[];

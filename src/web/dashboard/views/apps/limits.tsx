@@ -96,13 +96,14 @@ export function ShownOnce({ of: { can, budget } }: { readonly of: Token }) {
 
 export const LIMITS_HEAD = ['Name', 'Permissions', 'Budget', { number: 'Left' }, 'Expires'];
 
-export function LimitCells({ of: { name, can, budget, expiresAt, expired } }: { readonly of: Token }) {
+export function LimitCells({ of }: { readonly of: Token }) {
+  const { name, can, fullAccess, budget, expiresAt, expired } = of;
   return (
     <>
       <th scope="row" class="long">
         {harmless(name)}
       </th>
-      <td>{can.join(', ')}</td>
+      <td>{fullAccess === true ? 'full access' : can.join(', ')}</td>
       <td>{budget === undefined ? '–' : budgetText(budget)}</td>
       <td class="number">{budget && satText(msatOf(budget.leftMsat))}</td>
       <td>

@@ -4,6 +4,7 @@ import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { LinkControl, LinkShapeControl } from '../../actions/link-actions.tsx';
+import { LndConnection } from '../../actions/lnd-details.tsx';
 import { InvoiceAndPay, Keysend } from '../../actions/payment-actions.tsx';
 import { Receive } from '../../actions/receive-actions.tsx';
 import { RemoveChannels, RemoveNode } from '../../actions/topology-actions.tsx';
@@ -55,6 +56,7 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
           <a class="button" href={formatRoute({ view: 'overview', node: inCluster.name })}>
             Overview
           </a>
+          <LndConnection node={inCluster} />
           <NodeControls node={inCluster} />
           <RemoveNode name={inCluster.name} />
         </div>

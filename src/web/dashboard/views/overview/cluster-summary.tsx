@@ -6,6 +6,7 @@ import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { MineBlocks, NodeControls, TrafficControl } from '../../actions/cluster-actions.tsx';
+import { LndConnection } from '../../actions/lnd-details.tsx';
 import { onEvent, onReconnected } from '../../api/events.ts';
 import { ApiFailure } from '../../api/failure.ts';
 import { clusterMesh, nodeClient } from '../../api/server.ts';
@@ -134,6 +135,7 @@ function NodeRow({ node, view }: { readonly node: ClusterNode; readonly view: Vi
       <td class="number">{view?.alarms.length}</td>
       <td>
         <span class="buttons in-row">
+          <LndConnection node={node} />
           <NodeControls node={node} />
         </span>
       </td>
