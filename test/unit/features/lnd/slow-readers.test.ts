@@ -7,7 +7,13 @@ import { LndServer } from '../../../../src/adapters/lnd/server.ts';
 import { Output } from '../../../../src/adapters/lnd/transport.ts';
 import { EventHub, type NodeEvent } from '../../../../src/api/events.ts';
 import { Hangup } from '../../../../src/common/hangup.ts';
-import { CHUNK_BYTES, MAX_CONNECTIONS, MAX_UNSENT_BYTES, MAX_WAITING_EVENTS, STALL_MS } from '../../../../src/features/lnd/limits.ts';
+import {
+  CHUNK_BYTES,
+  MAX_CONNECTIONS,
+  MAX_UNSENT_BYTES,
+  MAX_WAITING_EVENTS,
+  STALL_MS,
+} from '../../../../src/features/lnd/limits.ts';
 import { EventFeeds } from '../../../../src/features/lnd/serving/event-feeds.ts';
 
 afterEach(() => void vi.useRealTimers());
