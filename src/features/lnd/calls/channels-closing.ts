@@ -94,8 +94,11 @@ export function forceClosingOf(
   { outputs, closing, totals }: PendingChannel,
 ): MessageInitShape<typeof ForceClosedSchema> {
   const maturityOf = (output: PendingOutput | undefined): { maturityHeight: number; blocksTilMaturity: number } => {
-    const until = output?.waitsFor === 'depth' ? undefined : output?.untilHeight;
-    return { maturityHeight: until ?? 0, blocksTilMaturity: until === undefined ? 0 : until - height };
+    const { waitsFor, untilHeight } = output ?? {};
+    if (untilHeight === undefined || waitsFor === 'depth') return { maturityHeight: 0, blocksTilMaturity: 0 };
+    // After a CSV delay, lnd names the first block that may hold the sweep. Runnel names the block before it.
+    const maturityHeight = untilHeight + (waitsFor === 'delay' ? 1 : 0);
+    return { maturityHeight, blocksTilMaturity: maturityHeight - height };
   };
   const anchor = outputs.find(({ kind }) => kind === 'anchor');
   const isAnchorLost = anchor === undefined || anchor.holder === 'peer';

@@ -248,7 +248,7 @@ test('only a force close works while the peer is offline, and it is pending unti
   expect((await closing.next()).update.case).toBe('chanClose');
   expect(await next(2)).toEqual(['INACTIVE_CHANNEL', 'CLOSED_CHANNEL']);
   const [forced] = (await alice.call(method.pendingChannels)).pendingForceClosingChannels;
-  expect(forced).toMatchObject({ limboBalance: localBalance, blocksTilMaturity: csvDelay - 1 });
+  expect(forced).toMatchObject({ limboBalance: localBalance, blocksTilMaturity: csvDelay });
   expect((await alice.call(method.closedChannels, { localForce: true })).channels).toEqual([]);
   await mesh.mine(csvDelay);
   await mesh.mine(10);
