@@ -1,6 +1,7 @@
 /** Checks and decodes the rows of the tables `channels` and `journal`. */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { decodeJson } from '../../../protocols/json.ts';
+import type { Msat } from '../../../protocols/units.ts';
 import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import { RowReader } from '../../common/storage/row-reader.ts';
 import { HtlcStore } from './htlc-store.ts';
@@ -38,6 +39,34 @@ export const channelRows = new RowReader<ChannelRow, ChannelSnapshot>({
     if (snapshot.data.channelIndex !== row.channel_index) throw new InvalidValue('it has the index of another channel');
     return snapshot;
   },
+});
+
+export interface TotalsRow {
+  readonly channel_index: number;
+  readonly first_local_msat: Msat | null;
+  readonly sent_msat: Msat | null;
+  readonly received_msat: Msat | null;
+}
+
+/** Our initial balance, and the HTLCs that were fulfilled off chain. A channel of an earlier version may lack them. */
+export interface ChannelTotals {
+  readonly firstLocalMsat: Msat | undefined;
+  readonly sentMsat: Msat | undefined;
+  readonly receivedMsat: Msat | undefined;
+}
+
+export const totalRows = new RowReader<TotalsRow, [number, ChannelTotals]>({
+  table: 'channels',
+  key: ['channel_index'],
+  columns: 'channel_index, first_local_msat, sent_msat, received_msat',
+  decode: (row) => [
+    row.channel_index,
+    {
+      firstLocalMsat: row.first_local_msat ?? undefined,
+      sentMsat: row.sent_msat ?? undefined,
+      receivedMsat: row.received_msat ?? undefined,
+    },
+  ],
 });
 
 export function snapshotOf({ channel_index: index, row }: ChannelRow, htlcs: HtlcStore): ChannelSnapshot {

@@ -1,11 +1,22 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
+import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { readRow, reportDamage, unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
-import { channelRows, checksumOf, journalRows, snapshotOf, type ChannelRow, type JournalRow } from './channel-rows.ts';
+import {
+  channelRows,
+  checksumOf,
+  journalRows,
+  snapshotOf,
+  totalRows,
+  type ChannelRow,
+  type ChannelTotals,
+  type JournalRow,
+  type TotalsRow,
+} from './channel-rows.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { packEntries, placesWith } from './journal-packing.ts';
 import { hashState, rowText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
@@ -15,6 +26,16 @@ export interface StoredRow {
   readonly index: number;
   readonly row: string;
   readonly checksum: number | null;
+}
+
+/** Returns the total of the fulfilled HTLCs that these changes remove for good. */
+function fulfilledMsat(changes: readonly HtlcChange[], direction: 'offered' | 'received'): Msat {
+  let totalMsat = 0n;
+  for (const { before, after } of changes) {
+    if (after === undefined && before?.removal?.kind === 'fulfilled' && before.details.direction === direction)
+      totalMsat += before.details.amountMsat;
+  }
+  return totalMsat;
 }
 
 /** One call of `pruneJournal` moves the start of a journal forward by at most this many checkpoints. */
@@ -74,19 +95,29 @@ export class ChannelStore implements Journals {
     return unlessDamaged(() => this.load(channelIndex));
   }
 
-  /** Inserts or updates the channel's row. `stateHash` is the hash of `row`. */
-  save(data: ChannelData, row: string, stateHash: Uint8Array, ended: boolean): void {
+  /** Inserts or updates the channel's row. `stateHash` is the hash of `row`, and `changes` add to the totals. */
+  save(
+    data: ChannelData,
+    row: string,
+    stateHash: Uint8Array,
+    ended: boolean,
+    changes: readonly HtlcChange[] = [],
+  ): void {
     const checksum = checksumOf(stateHash);
     this.#count(data.channelIndex, ended ? 0 : checksum);
     this.#database.run(
-      `INSERT INTO channels (channel_index, peer, row, ended, first_local_msat, checksum) VALUES (?, ?, ?, ?, ?, ?)
-       ON CONFLICT (channel_index) DO UPDATE SET row = excluded.row, ended = excluded.ended, checksum = excluded.checksum`,
+      `INSERT INTO channels (channel_index, peer, row, ended, first_local_msat, checksum, sent_msat, received_msat)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT (channel_index) DO UPDATE SET row = excluded.row, ended = excluded.ended, checksum = excluded.checksum,
+         sent_msat = sent_msat + excluded.sent_msat, received_msat = received_msat + excluded.received_msat`,
       data.channelIndex,
       data.remoteNodeId,
       row,
       ended,
       data.toLocalMsat,
       checksum,
+      fulfilledMsat(changes, 'offered'),
+      fulfilledMsat(changes, 'received'),
     );
   }
 
@@ -120,11 +151,14 @@ export class ChannelStore implements Journals {
     return this.#database.get<{ first_local_msat: Msat | null }>(sql, channelIndex)?.first_local_msat ?? undefined;
   }
 
-  /** Returns `firstLocalMsat` of all channels that have it, by channel index. */
-  firstLocalMsats(): Map<number, Msat> {
-    const sql = 'SELECT channel_index, first_local_msat FROM channels WHERE first_local_msat IS NOT NULL';
-    const rows = this.#database.all<{ channel_index: number; first_local_msat: Msat }>(sql);
-    return new Map(rows.map((row) => [row.channel_index, row.first_local_msat]));
+  /** Returns the totals of one channel or of all live ones, by channel index. */
+  totals(channelIndex?: number): Map<number, ChannelTotals> {
+    const sql = `SELECT ${totalRows.columns} FROM channels WHERE`;
+    const rows =
+      channelIndex === undefined
+        ? this.#database.all<TotalsRow>(`${sql} ended = 0`)
+        : this.#database.all<TotalsRow>(`${sql} channel_index = ?`, channelIndex);
+    return new Map(totalRows.all(this.#database, rows));
   }
 
   /** Deletes a channel with its HTLCs and journal. */

@@ -51,6 +51,7 @@ import {
   type JournalHead,
   type NewEntry,
 } from './journal.ts';
+import { Uptime } from './uptime.ts';
 
 /**
  * The result of sending one event to the channel. `effects` lists the effects in order. If an effect sends a message,
@@ -84,6 +85,7 @@ export class LiveChannel {
   unusableSinceMs: number | undefined;
   /** Whether the channel has been online at any time since it was loaded. */
   hasBeenOnline = false;
+  readonly uptime = new Uptime();
   /** Called whenever the channel may have changed. `ChannelTable` sets this to keep its lookups current. */
   onChange: () => void = () => {};
   readonly #policy: ChannelPolicy;
@@ -344,6 +346,7 @@ export class LiveChannel {
     const transitions = changedRegions(before.value as ChannelStateValue, this.value);
     this.unusableSinceMs = this.isUsable ? undefined : (this.unusableSinceMs ?? time);
     this.hasBeenOnline ||= this.value.connection === 'online';
+    this.uptime.note(this.value.connection === 'online', time);
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
     // The journal normally stores only digests of an event's packets (onions, error packets and attribution data).

@@ -135,4 +135,12 @@ export const channelMigrations: readonly Migration[] = [
     name: 'checksums of HTLCs',
     sql: 'ALTER TABLE htlcs ADD COLUMN checksum INTEGER; ALTER TABLE past_htlcs ADD COLUMN checksum INTEGER;',
   },
+  {
+    name: 'totals of fulfilled HTLCs',
+    sql: `
+      -- These stay NULL for an older channel, whose earlier HTLCs are no longer known.
+      ALTER TABLE channels ADD COLUMN sent_msat INTEGER;
+      ALTER TABLE channels ADD COLUMN received_msat INTEGER;
+    `,
+  },
 ];

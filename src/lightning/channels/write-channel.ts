@@ -25,7 +25,7 @@ export function writeChannel(options: ChannelWriting, channel: LiveChannel): rea
   const row = rowText({ value, data }, partsOfRows);
   const stateHash = hashState(row);
   const changes = channel.htlcs.takeChanges();
-  store.save(data, row, stateHash, channel.isEnded);
+  store.save(data, row, stateHash, channel.isEnded, changes);
   store.htlcs.save(data, changes);
   store.append(channel.index, channel.takeEntries(stateHash, htlcChanges(changes)));
   writeCheckpoint(options, channel, stateHash);

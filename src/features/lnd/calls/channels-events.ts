@@ -56,7 +56,7 @@ function* updatesOf(node: Node, told: Told, isOnline: boolean): Generator<Update
   if (live !== undefined && isListedOpen(live)) {
     // After a splice, the channel is reported as open again, with its new funding outpoint.
     if (told.stage === 'pending' || isMoved) {
-      const channel = openChannelOf(node, live, node.channelStore.firstLocalMsat(told.index));
+      const channel = openChannelOf(node, live, node.channelStore.totals(told.index).get(told.index));
       yield { type: Type.OPEN_CHANNEL, channel: { case: 'openChannel', value: channel } };
       [told.stage, told.point] = ['open', pointTextOf(data)];
     }

@@ -19,8 +19,10 @@ import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
+import type { ChannelTotals } from '../../../lightning/channels/channel-rows.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Node } from '../../../node/node.ts';
+import { secondsOf } from '../values.ts';
 
 /** The weights of a signed commitment without outputs, and of each kind of output (BOLT 3, "Expected Weights"). */
 const WEIGHT = { base: 428, p2wsh: 172, p2wpkh: 124, sharedAnchor: 52 } as const;
@@ -113,7 +115,7 @@ function pushedSat(data: ChannelData, firstLocalMsat: Msat | undefined): Sat {
 export function openChannelOf(
   { options }: Node,
   channel: LiveChannel,
-  firstLocalMsat: Msat | undefined,
+  totals: ChannelTotals | undefined,
   peerAlias = '',
 ): MessageInitShape<typeof ChannelSchema> {
   const { data } = channel;
@@ -148,7 +150,11 @@ export function openChannelOf(
     remoteChanReserveSat: local.channelReserveSatoshis,
     commitmentType: commitmentTypeOf(data),
     closeAddress: closeTo.length === 0 ? '' : segwitAddress(closeTo, bitcoinNetwork(options.chainName)),
-    pushAmountSat: pushedSat(data, firstLocalMsat),
+    pushAmountSat: pushedSat(data, totals?.firstLocalMsat),
+    totalSatoshisSent: toSatFloor(totals?.sentMsat ?? 0n),
+    totalSatoshisReceived: toSatFloor(totals?.receivedMsat ?? 0n),
+    lifetime: secondsOf(channel.uptime.observedMs(options.clock.now())),
+    uptime: secondsOf(channel.uptime.onlineMs(options.clock.now())),
     localConstraints: constraintsOf(local, remote),
     remoteConstraints: constraintsOf(remote, local),
     zeroConf: data.isZeroConf === true,

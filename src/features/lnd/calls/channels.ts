@@ -69,13 +69,13 @@ export const channelCalls: readonly Served[] = [
       if (publicOnly && privateOnly) throw failure('either `public_only` or `private_only` can be set, but not both');
       if (peer.length > 0 && peer.length !== 33) throw failure('invalid `peer` key: expected 33 bytes');
       const nodeId = hexIfSet(peer);
-      const firstMsats = node.channelStore.firstLocalMsats();
+      const totals = node.channelStore.totals();
       const channels: ReturnType<typeof openChannelOf>[] = [];
       await visit(node, nodeId === undefined ? node.channels.all() : node.channels.ofPeer(nodeId), (channel) => {
         if (!isListedOpen(channel) || (isActive(channel) ? inactiveOnly : activeOnly)) return;
         if (channel.data.announce ? privateOnly : publicOnly) return;
         const alias = peerAliasLookup ? aliasOf(node, channel.nodeId) : undefined;
-        channels.push(openChannelOf(node, channel, firstMsats.get(channel.index), alias));
+        channels.push(openChannelOf(node, channel, totals.get(channel.index), alias));
       });
       return { channels };
     },

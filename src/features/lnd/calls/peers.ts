@@ -1,5 +1,6 @@
 /** Connects to peers, disconnects from them and lists them. */
 import { Lightning, LightningAddressSchema, PeerEvent_EventType } from 'lightning/generated/lightning_pb.js';
+import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import { featureBits } from '../../../../protocols/wire/features.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
 import { featuresOf } from '../feature-bits.ts';
@@ -59,17 +60,21 @@ export const peerCalls: readonly Served[] = [
     needs: ['read'],
     // Runnel lists no errors of a peer, so there are never more than the latest.
     fields: ['latestError'],
-    run: async (_request, { node }) => ({
-      peers: node.peers
-        .list()
-        .filter(({ isConnected }) => isConnected)
-        .map(({ nodeId, address = '', inbound, features }) => ({
-          pubKey: nodeId,
-          address: hostOf(nodeId, address),
-          inbound,
-          features: featuresOf(featureBits(features)),
-        })),
-    }),
+    async run(_request, { node }) {
+      const totals = node.channelStore.totals();
+      const totalSat = (nodeId: string, way: 'sentMsat' | 'receivedMsat'): bigint =>
+        toSatFloor(sumOf(node.channels.ofPeer(nodeId).map(({ index }) => totals.get(index)?.[way] ?? 0n)));
+      const connected = node.peers.list().filter(({ isConnected }) => isConnected);
+      const peers = connected.map(({ nodeId, address = '', inbound, features }) => ({
+        pubKey: nodeId,
+        address: hostOf(nodeId, address),
+        satSent: totalSat(nodeId, 'sentMsat'),
+        satRecv: totalSat(nodeId, 'receivedMsat'),
+        inbound,
+        features: featuresOf(featureBits(features)),
+      }));
+      return { peers };
+    },
   }),
 
   stream(Lightning.method.subscribePeerEvents, {

@@ -141,6 +141,22 @@ test('a dual-funded channel has no pushed amount, and a zero-conf channel goes b
   expect(confirmed).toMatchObject({ zeroConfConfirmedScid: confirmed!.chanId, aliasScids: [fresh!.chanId] });
 });
 
+test('the totals count only fulfilled HTLCs and survive a restart, and the uptime leaves out time offline', async () => {
+  await Promise.all([1, 2, 3].map(() => mesh.alice.keysend({ nodeId: mesh.bob.nodeId, amountMsat: 1_000_500n })));
+  await mesh.bob.keysend({ nodeId: mesh.alice.nodeId, amountMsat: 700_000n });
+  await mesh.kill('alice');
+  await mesh.restart('alice');
+  await mesh.wait(100_000);
+  await mesh.cut('alice', 'bob');
+  await mesh.wait(1_000_000);
+  const [channel] = await channelsOf('alice');
+  expect(channel).toMatchObject({ active: false, totalSatoshisSent: 3_001n, totalSatoshisReceived: 700n });
+  expect([channel!.uptime > 0n, channel!.lifetime - channel!.uptime > 800n]).toEqual([true, true]);
+  await mesh.mend('alice', 'bob');
+  await mesh.settle();
+  expect((await alice.call(method.listPeers)).peers).toMatchObject([{ satSent: 3_001n, satRecv: 700n }]);
+});
+
 test('ChannelBalance tells a token that may not read only what it may spend', async () => {
   const { macaroon } = await mesh.alice.createmacaroon({ can: ['pay'], budgetSat: 1_234n });
   expect(await alice.with(macaroon).call(method.channelBalance)).toMatchObject({
