@@ -40,7 +40,7 @@ export async function answerRest(host: Host, request: IncomingMessage, response:
       : await host.serve(call.served, request.socket, {
           macaroon: (request.headers[MACAROON_HEADER] ?? request.headers.macaroon)?.toString(),
           hangup,
-          read: async () => mapping.requestOf(call, (await readBody(request, hangup)).toString()),
+          read: async () => mapping.requestOf(call, call.hasBody ? (await readBody(request, hangup)).toString() : ''),
           send: async (message) => {
             const bytes = Buffer.from(mapping.responseText(call.served, message) + lineEnd);
             host.output.requireRoom(bytes);

@@ -17,6 +17,7 @@ type Parameter = readonly [name: string, value: string];
 
 export interface RestCall {
   readonly served: Served;
+  /** Only a POST has one. Ride The Lightning sends a leftover body with some GETs, which lnd does not read either. */
   readonly hasBody: boolean;
   /** The fields that the path and the query set. */
   readonly parameters: readonly Parameter[];

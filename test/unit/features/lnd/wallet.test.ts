@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { request } from 'node:https';
 import { Transaction } from 'bitcoinjs-lib';
 import { ChainNotifier } from 'lightning/generated/chainnotifier_pb.js';
 import { AddressType, Lightning } from 'lightning/generated/lightning_pb.js';
@@ -55,8 +57,8 @@ test('a withdrawal costs what was estimated, and is reported when it is sent and
 });
 
 test('GetTransactions lists the newest first, and pages from the oldest', async () => {
-  const amounts = async (request: object) =>
-    (await alice.call(method.getTransactions, request)).transactions.map(({ amount }) => (amount > 0n ? 'in' : 'out'));
+  const amounts = async (range: object) =>
+    (await alice.call(method.getTransactions, range)).transactions.map(({ amount }) => (amount > 0n ? 'in' : 'out'));
   const { blockHeight } = await mesh.alice.getinfo();
   expect(await amounts({})).toEqual(['out', 'in']);
   expect(await amounts({ maxTransactions: 1 })).toEqual(['in']);
@@ -66,14 +68,14 @@ test('GetTransactions lists the newest first, and pages from the oldest', async 
 });
 
 test('unconfirmed change is spent only if the request allows it', async () => {
-  const request = { addr, amount: 10_000n, satPerVbyte: 1n };
-  await alice.call(method.sendCoins, request);
-  await expect(alice.call(method.sendCoins, request)).rejects.toThrow('insufficient funds available to construct');
+  const terms = { addr, amount: 10_000n, satPerVbyte: 1n };
+  await alice.call(method.sendCoins, terms);
+  await expect(alice.call(method.sendCoins, terms)).rejects.toThrow('insufficient funds available to construct');
   const outpoints = (await alice.call(WalletKit.method.listUnspent)).utxos.map(({ outpoint }) => outpoint!);
   await expect(alice.call(method.sendCoins, { addr, sendAll: true, outpoints })).rejects.toThrow('is unconfirmed');
   const all = alice.call(method.sendCoins, { addr, sendAll: true, spendUnconfirmed: true });
   await expect(all).rejects.toThrow('the field spend_unconfirmed');
-  await alice.call(method.sendCoins, { spendUnconfirmed: true, ...request });
+  await alice.call(method.sendCoins, { spendUnconfirmed: true, ...terms });
   await mesh.mine(1);
 });
 
@@ -91,6 +93,14 @@ test('an address type, an account or a message that the wallet lacks is refused'
   await expect(alice.call(method.newAddress, { type: AddressType.TAPROOT_PUBKEY })).rejects.toThrow('the field type');
   await expect(alice.call(method.walletBalance, { account: 'savings' })).rejects.toThrow("'savings' not found");
   await expect(alice.call(method.signMessage, { msg: Uint8Array.of(0xff) })).rejects.toThrow('the field msg');
+});
+
+test('the body of a GET is no part of its request', async () => {
+  const { rest, macaroon } = alice.access;
+  const body = '{"memo":"left over"}';
+  const headers = { 'Grpc-Metadata-macaroon': macaroon, 'content-length': body.length };
+  const [response] = await once(request(`${rest}/v1/newaddress`, { ca: alice.ca, headers }).end(body), 'response');
+  expect(response.resume().statusCode).toBe(200);
 });
 
 test('a signature is valid for exactly the bytes that were signed', async () => {
