@@ -33,7 +33,7 @@ export async function startLnd(program: string, seat: Seat): Promise<Member> {
     ...TUNING,
   ];
   const driver = new LndDriver(lndRest(`http://127.0.0.1:${restPort}`));
-  return startForeign(seat, { command, driver, till: lndTill(restPort) });
+  return Object.assign(await startForeign(seat, { command, driver, till: lndTill(restPort) }), { grpcPort: rpcPort });
 }
 
 export function lndTill(restPort: number): Till {

@@ -28,6 +28,8 @@ export interface Member extends LineNode, Pick<Driver, 'newAddress' | 'onchain' 
   readonly port: number;
   /** Only Runnel has an address in the mesh. Two nodes that have one connect by it. */
   readonly meshAddress?: string;
+  /** Only lnd has this. */
+  readonly grpcPort?: number;
   readonly till: Till;
   blockHeight(): Promise<number>;
   /** Returns the short ids of the channels that can be used. */
