@@ -2,9 +2,10 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { clientOf, PAYMENT_MSAT, runnel, Site, statusOf, until, type Machine } from '../harness/failover/site.ts';
+import { clientOf, lndClientOf, PAYMENT_MSAT, runnel, Site, statusOf, until, type Machine } from '../harness/failover/site.ts';
 import { hasPgBouncer, hasPostgres, startPgBouncer } from '../harness/postgres/postgres.ts';
 
 const WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%WITH moved%'";
@@ -86,7 +87,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     });
   });
 
-  it('keeps frozen UTXOs, channel policies and AMP invoices on the machine that takes over', async () => {
+  it('keeps frozen UTXOs, channel policies, AMP invoices and indexes on the machine that takes over', async () => {
     const [before, bob] = [clientOf(await site.leader()), clientOf(site.bob)];
     const { outpoint } = (await before.utxos()).utxos[0]!;
     await before.freezeutxo({ utxos: [outpoint] });
@@ -94,6 +95,13 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     await before.setpolicy(policy);
     const { invoice, paymentHash } = await before.invoice({ amountMsat: PAYMENT_MSAT, amp: true });
     expect(await bob.pay({ invoice, amp: true })).toMatchObject({ status: 'succeeded' });
+
+    const { addInvoice, listInvoices, listPayments, subscribeInvoices } = Lightning.method;
+    const oldLnd = lndClientOf(await site.leader());
+    const newest = { reversed: true, numMaxInvoices: 5n };
+    const seen = await oldLnd.call(listInvoices, newest);
+    const seenPayments = await oldLnd.call(listPayments, { reversed: true, maxPayments: 5n });
+    const { settleIndex } = seen.invoices.at(-1)!;
 
     const heir = await site.start('heir');
     await site.untilStandby(heir);
@@ -106,6 +114,23 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     expect(await bob.pay({ invoice, amp: true, again: true })).toMatchObject({ status: 'succeeded' });
     const { invoices } = await after.invoices({ paymentHash });
     expect(invoices).toMatchObject([{ status: 'open' }, { status: 'paid' }, { status: 'paid' }]);
+
+    const lnd = lndClientOf(heir);
+    const indexesOf = ({ invoices }: typeof seen) => invoices.map(({ rHash, addIndex }) => [rHash, addIndex]);
+    const again = await lnd.call(listInvoices, { ...newest, indexOffset: seen.lastIndexOffset + 1n });
+    expect(indexesOf(again)).toEqual(indexesOf(seen));
+    const samePayments = { reversed: true, maxPayments: 5n, indexOffset: seenPayments.lastIndexOffset + 1n };
+    expect((await lnd.call(listPayments, samePayments)).payments).toEqual(seenPayments.payments);
+    // The AMP invoice was paid last, so the replay has every settlement since, from both machines, without a gap.
+    const replay = lnd.stream(subscribeInvoices, { settleIndex });
+    for (let index = settleIndex + 1n, isLast = false; !isLast; index++) {
+      const settled = await replay.next();
+      expect(settled.settleIndex).toBe(index);
+      isLast = settled.isAmp;
+    }
+    const { lastIndexOffset } = await lnd.call(listInvoices, newest);
+    expect((await lnd.call(addInvoice)).addIndex).toBe(lastIndexOffset + 1n);
+    lnd.close();
     await after.unfreezeutxo({ utxos: [outpoint] });
     await after.setpolicy({ forwarding: 'on' });
   });

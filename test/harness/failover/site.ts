@@ -4,6 +4,7 @@ import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { lndFlagsFor, readLndDetails } from '../../../src/devnet/cluster/lnd-api.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { programPath } from '../../../src/devnet/cluster/programs.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
@@ -12,10 +13,12 @@ import { createClient, findApi, type Client } from '../../../src/sdk/client/clie
 import { Bitcoind } from '../chain/bitcoind.ts';
 import { Daemons, type Daemon } from '../cluster/daemon.ts';
 import { compilePrograms } from '../cluster/programs.ts';
+import { LndClient } from '../lnd-api/client.ts';
 import { PostgresServer } from '../postgres/postgres.ts';
 
 const PATIENCE_MS = 60_000;
 export const PAYMENT_MSAT = 1_000n;
+const WITH_LND_API = ['two', 'heir'];
 
 export interface Machine {
   readonly name: string;
@@ -25,6 +28,11 @@ export interface Machine {
 }
 
 export const clientOf = ({ dataDir }: Pick<Machine, 'dataDir'>): Client => createClient(findApi(dataDir)!);
+
+export function lndClientOf({ dataDir }: Machine): LndClient {
+  const { grpc: socket, rest, cert, macaroons } = readLndDetails(dataDir);
+  return new LndClient({ socket, rest, cert: Buffer.from(cert.hex, 'hex').toString('base64'), macaroon: macaroons.admin.hex });
+}
 
 export const until = (what: string, holds: () => Promise<boolean> | boolean): Promise<void> =>
   waitUntil(what, PATIENCE_MS, async () => {
@@ -127,7 +135,8 @@ export class Site {
       copyFileSync(this.#seed, join(dataDir, 'seed'));
       writeFileSync(join(dataDir, 'runneld.toml'), `[postgres]\nurl = "${this.urlOf({ proxy })}"\n`);
     }
-    const daemon = this.daemons.start(name, this.chain, '--postgres-name', name);
+    const lndFlags = WITH_LND_API.includes(name) ? await lndFlagsFor(dataDir) : [];
+    const daemon = this.daemons.start(name, this.chain, '--postgres-name', name, ...lndFlags);
     const machine = Object.assign(this.machines.get(name) ?? { name, dataDir, proxy }, { daemon });
     this.machines.set(name, machine);
     return machine;
