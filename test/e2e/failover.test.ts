@@ -5,7 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { clientOf, lndClientOf, PAYMENT_MSAT, runnel, Site, statusOf, until, type Machine } from '../harness/failover/site.ts';
+import {
+  clientOf,
+  lndClientOf,
+  PAYMENT_MSAT,
+  runnel,
+  Site,
+  statusOf,
+  until,
+  type Machine,
+} from '../harness/failover/site.ts';
 import { hasPgBouncer, hasPostgres, startPgBouncer } from '../harness/postgres/postgres.ts';
 
 const WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%WITH moved%'";

@@ -31,7 +31,12 @@ export const clientOf = ({ dataDir }: Pick<Machine, 'dataDir'>): Client => creat
 
 export function lndClientOf({ dataDir }: Machine): LndClient {
   const { grpc: socket, rest, cert, macaroons } = readLndDetails(dataDir);
-  return new LndClient({ socket, rest, cert: Buffer.from(cert.hex, 'hex').toString('base64'), macaroon: macaroons.admin.hex });
+  return new LndClient({
+    socket,
+    rest,
+    cert: Buffer.from(cert.hex, 'hex').toString('base64'),
+    macaroon: macaroons.admin.hex,
+  });
 }
 
 export const until = (what: string, holds: () => Promise<boolean> | boolean): Promise<void> =>

@@ -15,6 +15,8 @@ import { featureBits } from '../../../../protocols/wire/features.ts';
 import { channelReader } from '../../../api/answers/payments/forwards-api.ts';
 import { isAllowed } from '../../../api/rights.ts';
 import { paidMsatOf } from '../../../common/paid-amount.ts';
+import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
+import { readRow, unlessDamaged } from '../../../common/storage/damaged-rows.ts';
 import { isBolt12 } from '../../../lightning/payments/in-turn-payments.ts';
 import type { InvoiceDetails, InvoiceRecord } from '../../../lightning/payments/records.ts';
 import type { ArchivedInvoice } from '../../../lightning/payments/storage/archived.ts';
@@ -57,18 +59,19 @@ function progressOf(invoice: AmpSet): LndInvoice {
 }
 
 /** Reads what only the text of our own invoice has. Its signature needs no check. */
-function encodedTerms(text: string | undefined): LndInvoice {
-  if (!text || isBolt12(text)) return {};
+function encodedTerms(text: string): LndInvoice {
   const tagged = [...taggedFields(splitInvoice(text).fields)];
   const hints = tagged.filter(({ letter }) => letter === 'r').map(({ words }) => fields.routeHint.read(words));
   const bits = tagged.flatMap(({ letter, words }) => (letter === '9' ? featureBits(fields.features.read(words)) : []));
   return { routeHints: lndHintsOf(hints), private: hints.length > 0, features: featuresOf(bits) };
 }
 
-/** Make one for each response or batch, since it remembers the ids of channels. */
+/** Make one for each response or batch, since it remembers the ids of channels and the sums of AMP invoices. */
 export class InvoiceViewer {
   readonly #call: Call;
   readonly #channelAt: ReturnType<typeof channelReader>;
+  /** Summing again for each payment of an AMP invoice would make a replay quadratic. */
+  readonly #ampPaid = new BoundedMap<string, Msat>(1_000);
 
   constructor(call: Call) {
     this.#call = call;
@@ -99,6 +102,7 @@ export class InvoiceViewer {
     // lnd calls each invoice without a text a keysend, and ln-service throws on any other.
     if (isArchived(invoice)) return { isKeysend: !isAmp, ...known };
     const { invoice: text, createdAtMs, expiresAtMs = createdAtMs } = invoice;
+    const { database } = this.#call.node.options;
     const valueMsat = invoice.amountMsat ?? (text === undefined ? (invoice.totalMsat ?? 0n) : 0n);
     return {
       memo: invoice.description ?? '',
@@ -114,19 +118,24 @@ export class InvoiceViewer {
       isKeysend: !text && !isAmp,
       isBlinded: invoice.isHidden !== undefined,
       ...known,
-      ...encodedTerms(text),
+      // A damaged text must not end a list or a subscription.
+      ...(text &&
+        !isBolt12(text) &&
+        unlessDamaged(() => readRow(database, ['invoices', invoice.paymentHash], () => encodedTerms(text)))),
     };
   }
 
   /** Shows an AMP invoice with these payments, or else with its latest. It is settled once any of them is. */
   ampInvoice(paymentHash: Uint8Array, sets: readonly AmpSet[] = this.#setsOf(paymentHash)): LndInvoice {
     const { payments } = this.#call.node;
-    const invoice = payments.invoiceDetails(paymentHash);
+    const invoice = unlessDamaged(() => payments.invoiceDetails(paymentHash));
+    const paidMsat = this.#ampPaid.get(hexOf(paymentHash)) ?? payments.ampPaidMsat(paymentHash);
+    this.#ampPaid.set(hexOf(paymentHash), paidMsat);
     const latest = sets.findLast((set) => stateOf(set) === State.SETTLED) ?? invoice;
     return {
       ...(invoice ? this.asAdded(invoice) : { rHash: paymentHash, isAmp: true }),
       ...(latest && progressOf(latest)),
-      ...amountPaid(payments.ampPaidMsat(paymentHash)),
+      ...amountPaid(paidMsat),
       ...this.#receiptsOf(sets),
     };
   }

@@ -237,6 +237,19 @@ describe('a subscriber', () => {
     expect(await setsOf('paymentAddr', paymentAddr, LookupModifier.HTLC_SET_BLANK)).toEqual([]);
   });
 
+  it('sees the invoice of an offer, and goes on past damaged rows', async () => {
+    const addIndex = last('add_index');
+    for (const _ of [1, 2]) await bob.call(addInvoice);
+    const { database } = world.host.simulated('bob');
+    database.run("UPDATE invoices SET state = 'opem' WHERE add_index = ?", addIndex + 1n);
+    database.run("UPDATE invoices SET invoice = 'lnbcrt1damaged' WHERE add_index = ?", addIndex + 2n);
+    const stream = await subscribed({ addIndex });
+    await pay((await node('bob').offer({ amountMsat: 4_000n, description: 'tea' })).offer);
+    expect(await take(stream, 2)).toEqual([`OPEN ${addIndex + 2n} 0`, `OPEN ${addIndex + 3n} 0`]);
+    expect(await stream.next()).toMatchObject({ settled: true, paymentRequest: expect.stringMatching(/^lni1/) });
+    database.run('DELETE FROM invoices WHERE add_index IN (?, ?)', addIndex + 1n, addIndex + 2n);
+  });
+
   it('that is ahead of the node still sees what happens next', async () => {
     const stream = await subscribed({ addIndex: 2n ** 60n, settleIndex: 9_999n });
     const paid = await sale();

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';
+import { SeenIndexes } from '../../../../../src/devnet/testing/simulated/invariants/indexes.ts';
 import { IndexCounter, indexesMigration } from '../../../../../src/lightning/payments/storage/indexes.ts';
 import type { PaymentsByIndex } from '../../../../../src/lightning/payments/storage/payment-store.ts';
 import { PaymentsReader } from '../../../../../src/lightning/payments/storage/payments-reader.ts';
@@ -88,6 +89,20 @@ describe('an index', () => {
     for (const time of [3, 2, 1])
       for (const table of ['invoices', 'payments']) database.run(`DELETE FROM ${table} WHERE created_ms = ?`, time);
     expect(next(database)).toEqual([4, 4, 3]);
+  });
+
+  it.each([
+    ['UPDATE invoices SET add_index = 9 WHERE add_index = 1', 'changed its add_index'],
+    ['UPDATE invoices SET settle_index = NULL WHERE add_index = 1', 'has no settle_index'],
+    ['UPDATE payments SET created_ms = 9 WHERE payment_index = 3', 'has the payment_index of'],
+    ['UPDATE payments SET created_ms = 9, payment_index = 2 WHERE payment_index = 1', 'got payment_index 2 after 3'],
+  ])('is watched by the simulation, which notices %s', (sql, fault) => {
+    const [database, seen] = [earlier(3, 3), new SeenIndexes()];
+    void new PaymentsReader(database);
+    database.run('DELETE FROM payments WHERE payment_index = 2');
+    expect(seen.look(database)).toEqual([]);
+    database.run(sql);
+    expect(seen.look(database)).toEqual([expect.stringContaining(fault)]);
   });
 
   it('goes on from the sound rows if a row or a counter is damaged', () => {
