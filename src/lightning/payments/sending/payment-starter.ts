@@ -183,7 +183,7 @@ export class PaymentStarter {
       search: { ...whole.search, maxParts: 1, request: { ...whole.search.request, ...limits } },
     };
     const isCircle = whole.payee === payer.nodeId;
-    if (isCircle) this.#checkOwnInvoice(whole);
+    if (isCircle && ('invoice' in payment || this.#isInvoiced(paymentHash))) this.#checkOwnInvoice(whole);
     const route = this.#routeOf(ofPart, part, isCircle);
     const { routeHints: _hints, steering: _steering, ...request } = whole.search.request;
     const search = { ...whole.search, request: { ...request, ...(isCircle && { circular: true }) } };
@@ -218,6 +218,12 @@ export class PaymentStarter {
     this.#checkOwnInvoice(plan);
     const circle = planCircle(plan, this.#options.directory);
     return { ...circle, search: { ...circle.search, paysCallersInvoice: true } };
+  }
+
+  /** A circle with any other hash is a probe, which this node fails when it returns. */
+  #isInvoiced(paymentHash: Uint8Array): boolean {
+    const { actors, store } = this.#options;
+    return (actors.invoices.get(paymentHash) ?? store.archived.invoice(paymentHash)) !== undefined;
   }
 
   /** The preimage of an invoice that was paid is public, so any node on the route could keep the money. */

@@ -107,6 +107,16 @@ describe("paying one's own invoice", () => {
     expect(routesOf(free)).toEqual(['carol dave bob alice']);
   });
 
+  it('is a probe if no invoice has its hash, but is refused for the hash of a paid invoice', async () => {
+    const { alice, bob } = await diamond();
+    const via = ['bob', 'dave', 'carol', alice.nodeId];
+    const { failure } = await alice.sendroute({ target: 'ab'.repeat(32), via, amountMsat });
+    expect(failure).toMatchObject({ code: 'incorrect_or_unknown_payment_details', nodeId: alice.nodeId });
+    const { invoice, paymentHash } = await alice.invoice({ amountMsat });
+    await bob.pay({ invoice });
+    await expect(alice.sendroute({ target: paymentHash, via, amountMsat })).rejects.toThrow('the invoice is paid');
+  });
+
   it('leaves the invoice open after a failure, and is refused once another node has paid it', async () => {
     const { alice, bob } = await diamond();
     const { invoice } = await alice.invoice({ amountMsat });
