@@ -1,7 +1,12 @@
 /** Connects to peers, disconnects from them and lists them. */
-import { Lightning, LightningAddressSchema, PeerEvent_EventType } from 'lightning/generated/lightning_pb.js';
+import {
+  Lightning,
+  LightningAddressSchema,
+  Peer_SyncType,
+  PeerEvent_EventType,
+} from 'lightning/generated/lightning_pb.js';
 import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
-import { featureBits } from '../../../../protocols/wire/features.ts';
+import { featureBits, hasFeature } from '../../../../protocols/wire/features.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
 import { featuresOf } from '../feature-bits.ts';
 import { allowOnly } from '../fields.ts';
@@ -71,6 +76,7 @@ export const peerCalls: readonly Served[] = [
         satSent: totalSat(nodeId, 'sentMsat'),
         satRecv: totalSat(nodeId, 'receivedMsat'),
         inbound,
+        syncType: hasFeature(features, 'gossip_queries') ? Peer_SyncType.ACTIVE_SYNC : Peer_SyncType.UNKNOWN_SYNC,
         features: featuresOf(featureBits(features)),
       }));
       return { peers };
