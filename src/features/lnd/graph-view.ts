@@ -96,13 +96,10 @@ export function policyFrom(node: Node, { id, nodeId1, own }: Edge, from: NodeId)
   return policy && lndPolicyOf(policyView(policy), policy.timestamp);
 }
 
-export function lndEdgeOf(node: Node, edge: Edge, withProof: boolean): MessageInitShape<typeof ChannelEdgeSchema> {
+export function lndEdgeOf(node: Node, edge: Edge): MessageInitShape<typeof ChannelEdgeSchema> {
   const { id, nodeId1, nodeId2, own } = edge;
   const { store } = node.gossip;
   const [node1Policy, node2Policy] = [policyFrom(node, edge, nodeId1), policyFrom(node, edge, nodeId2)];
-  const announcement = withProof ? store.announcement(id) : undefined;
-  const gossip = announcement && decodeGossip(announcement);
-  const signed = gossip && isGossip(gossip, 'channel_announcement') ? gossip.message : undefined;
   return {
     channelId: id,
     chanPoint: own ? pointTextOf(own.data) : `${store.channel(id)?.fundingTxid}:${scidToParts(id).outputIndex}`,
@@ -112,12 +109,6 @@ export function lndEdgeOf(node: Node, edge: Edge, withProof: boolean): MessageIn
     capacity: edge.capacitySat,
     node1Policy,
     node2Policy,
-    authProof: signed && {
-      nodeSig1: signed.nodeSignature1,
-      nodeSig2: signed.nodeSignature2,
-      bitcoinSig1: signed.bitcoinSignature1,
-      bitcoinSig2: signed.bitcoinSignature2,
-    },
   };
 }
 

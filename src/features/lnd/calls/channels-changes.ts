@@ -122,7 +122,7 @@ async function* follow(call: Call, channelIndex: number): AsyncGenerator<ShownCh
 
 const endOf = ({ failure: reason }: ChannelData): string => (reason ? failureWords(reason) : 'the channel was closed');
 
-function outpointOf(point: ChannelPoint | undefined): string {
+export function outpointOf(point: ChannelPoint | undefined): string {
   if (point === undefined) throw failure('must specify channel point in close channel');
   allowOnly(ChannelPointSchema, point, ['fundingTxid', 'outputIndex'], 'channel_point');
   const { value = '' } = point.fundingTxid;

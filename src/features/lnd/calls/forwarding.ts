@@ -1,18 +1,11 @@
 /** The calls that set the terms of forwarding, and show what it has earned. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import {
-  Lightning,
-  UpdateFailure,
-  type ChannelPoint,
-  type FailedUpdateSchema,
-  type PolicyUpdateRequest,
-} from 'lightning/generated/lightning_pb.js';
+import { Lightning, UpdateFailure, type PolicyUpdateRequest } from 'lightning/generated/lightning_pb.js';
 import { ChanStatusAction, Router } from 'lightning/generated/router_pb.js';
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { isPendingOpen } from '../../../../machines/channel/lifecycle.ts';
 import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
-import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import { toSatFloor } from '../../../../protocols/units.ts';
 import { channelReader } from '../../../api/answers/payments/forwards-api.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
@@ -22,34 +15,21 @@ import { isInGraph, listedIdOf } from '../graph-view.ts';
 import { unary, type Served } from '../method.ts';
 import { Code, failure, StatusError, unsupported } from '../status.ts';
 import { nanosecondsOf, secondsOf } from '../values.ts';
+import { outpointOf } from './channels-changes.ts';
 import { pointTextOf } from './channels-views.ts';
 import { htlcEventCalls } from './forwarding-events.ts';
 import { whileAwaited } from './graph.ts';
 import { outPointOf } from './wallet-terms.ts';
 
-type FailedUpdate = MessageInitShape<typeof FailedUpdateSchema>;
-
+const { PENDING, NOT_FOUND, INVALID_PARAMETER } = UpdateFailure;
 const DAY_MS = 86_400_000;
 /** A response with this many forwards has about 20 MB. */
 const MAX_FORWARDS = 200_000;
-
-function givenPointOf(point: ChannelPoint | undefined): string {
-  const txid = point?.fundingTxid.value ?? '';
-  const digits = typeof txid === 'string' ? txid.toLowerCase() : displayTxid(txid);
-  if (!/^[0-9a-f]{64}$/.test(digits)) throw failure('expected a channel point with a txid of 32 bytes');
-  return `${digits}:${point?.outputIndex}`;
-}
 
 const channelAt = (node: Node, point: string): LiveChannel | undefined =>
   [...node.channels.all()].find(({ data }) => pointTextOf(data) === point);
 
 const refOf = ({ data }: LiveChannel): string => hexOf(channelIdOf(data));
-
-const failedUpdate = (point: string, reason: UpdateFailure, updateError: string): FailedUpdate => ({
-  outpoint: outPointOf(point),
-  reason,
-  updateError,
-});
 
 function checkPolicy({
   feeRate,
@@ -103,12 +83,14 @@ export const forwardingCalls: readonly Served[] = [
         throw unsupported('min_htlc_msat', 'set min_htlc_msat_specified too');
       let channels = [...node.channels.all()].filter(isInGraph);
       if (scope.case === 'chanPoint') {
-        const point = givenPointOf(scope.value);
+        const point = outpointOf(scope.value);
         const channel = channelAt(node, point);
         if (channel !== undefined && isInGraph(channel)) channels = [channel];
-        else if (channel !== undefined && isPendingOpen(channel.lifecycle))
-          return { failedUpdates: [failedUpdate(point, UpdateFailure.PENDING, 'not yet confirmed')] };
-        else return { failedUpdates: [failedUpdate(point, UpdateFailure.NOT_FOUND, 'not found')] };
+        else {
+          const isPending = channel !== undefined && isPendingOpen(channel.lifecycle);
+          const [reason, updateError] = isPending ? [PENDING, 'not yet confirmed'] : [NOT_FOUND, 'not found'];
+          return { failedUpdates: [{ outpoint: outPointOf(point), reason, updateError }] };
+        }
       }
       const minMsat = request.minHtlcMsatSpecified ? request.minHtlcMsat : undefined;
       const maxMsat = request.maxHtlcMsat || undefined;
@@ -127,8 +109,8 @@ export const forwardingCalls: readonly Served[] = [
       if (fitting.length === [...node.channels.all()].length) await ask('setpolicy', policy);
       else for (const channel of fitting) await ask('setpolicy', { channel: refOf(channel), ...policy });
       const failedUpdates = channels.flatMap(({ data }, index) => {
-        const problem = problems[index];
-        return problem === undefined ? [] : failedUpdate(pointTextOf(data), UpdateFailure.INVALID_PARAMETER, problem);
+        const updateError = problems[index];
+        return updateError ? { outpoint: outPointOf(pointTextOf(data)), reason: INVALID_PARAMETER, updateError } : [];
       });
       return { failedUpdates };
     },
@@ -139,7 +121,7 @@ export const forwardingCalls: readonly Served[] = [
     needs: 'all',
     fields: ['chanPoint', 'action'],
     async run({ chanPoint, action }, { node, ask }) {
-      const channel = channelAt(node, givenPointOf(chanPoint));
+      const channel = chanPoint && channelAt(node, outpointOf(chanPoint));
       if (ChanStatusAction[action] === undefined) throw failure(`unrecognized ChannelStatusAction ${action}`);
       if (channel === undefined || !isInGraph(channel)) throw failure('edge not found');
       await ask('setpolicy', {
@@ -176,14 +158,9 @@ export const forwardingCalls: readonly Served[] = [
     rest: ['POST /v1/switch'],
     permissions: ['offchain:read'],
     needs: ['read'],
+    // oxfmt-ignore
     fields: [
-      'startTime',
-      'endTime',
-      'indexOffset',
-      'numMaxEvents',
-      'peerAliasLookup',
-      'incomingChanIds',
-      'outgoingChanIds',
+      'startTime', 'endTime', 'indexOffset', 'numMaxEvents', 'peerAliasLookup', 'incomingChanIds', 'outgoingChanIds',
     ],
     async run(query, call) {
       const { node } = call;

@@ -1,5 +1,5 @@
 /** The calls that find routes. They only read, and `SendToRouteV2` checks a route again before it pays. */
-import { Lightning, type FeeLimit, type QueryRoutesRequest } from 'lightning/generated/lightning_pb.js';
+import { Lightning, type FeeLimit, type NodePair } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
@@ -8,11 +8,12 @@ import { routeView } from '../../../api/answers/payments/payment-views.ts';
 import { readRecord } from '../../../api/answers/payments/record-views.ts';
 import { steeringVia } from '../../../api/answers/payments/steering.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
-import { directionOf, type ChannelDirection } from '../../../lightning/routing/graph/channel.ts';
+import { directionOf, type ChannelDirection as Direction } from '../../../lightning/routing/graph/channel.ts';
 import { finalPayloadExtraBytes } from '../../../lightning/routing/hop-payloads.ts';
 import { MAX_HTLC_CLTV, type RouteRequest } from '../../../lightning/routing/route-request.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
 import type { Node } from '../../../node/node.ts';
+import { failedHopsOf } from '../failed-hops.ts';
 import { featuresOf } from '../feature-bits.ts';
 import { edgeOf, edgesAt, policyFrom, vertexOf, type Edge } from '../graph-view.ts';
 import { unary, type Served } from '../method.ts';
@@ -45,12 +46,12 @@ function weightsOf(node: Node, timePref: number, hasHistory: boolean): Weights {
 const routerIdOf = (edge: Edge | undefined): bigint | undefined => (edge?.own ? ownIdOf(edge.own.data) : edge?.id);
 
 /** As in lnd, the last HTLC gets no blocks beyond `finalCltvDelta`, and a route may lead back to this node. */
-function search(node: Node, request: RouteRequest, ignores?: Ignored): Route | undefined {
+function search(node: Node, request: RouteRequest, pairs: NodePair[] = []): Route | undefined {
   try {
     const whole = request.payee === node.nodeId ? node.payments.circleRequestFor(request) : request;
     const routeHints = [...new Set([...(whole.routeHints ?? []), ...(request.routeHints ?? [])])];
-    const ignored = ignores && ignoredDirections(node, ignores, { ...request, routeHints });
-    const directions = [...(whole.exclude?.directions ?? []), ...(ignored ?? [])];
+    const ignored = ignoredDirections(node, pairs, { ...request, routeHints });
+    const directions = [...new Set([whole, request])].flatMap((each) => each.exclude?.directions ?? []).concat(ignored);
     const result = node.router.findRoute({ ...whole, routeHints, exclude: { directions }, expiryMargin: 0 });
     return result.found ? result.route : undefined;
   } catch (error) {
@@ -59,29 +60,16 @@ function search(node: Node, request: RouteRequest, ignores?: Ignored): Route | u
   }
 }
 
-type Ignored = Pick<QueryRoutesRequest, 'ignoredPairs' | 'ignoredEdges'>;
-
-/** An ignored edge stands for all channels from its one node to the other. */
-function ignoredDirections(node: Node, ignored: Ignored, { routeHints = [], payee }: RouteRequest): ChannelDirection[] {
-  const pairs = ignored.ignoredPairs.map(({ from, to }): [NodeId, NodeId] => [vertexOf(from), vertexOf(to)]);
-  for (const { channelId, directionReverse } of ignored.ignoredEdges) {
-    const { nodeId1, nodeId2 } = edgeOf(node, channelId) ?? {};
-    if (nodeId1 && nodeId2) pairs.push(directionReverse ? [nodeId2, nodeId1] : [nodeId1, nodeId2]);
-  }
-  const keys = new Set(pairs.map(([from, to]) => from + to));
-  const known = [...new Set(pairs.map(([from]) => from))].flatMap((from) =>
+function ignoredDirections(node: Node, pairs: NodePair[], { routeHints = [], payee }: RouteRequest): Direction[] {
+  const keys = new Set(pairs.map(({ from, to }) => vertexOf(from) + vertexOf(to)));
+  const known = [...new Set(pairs.map(({ from }) => vertexOf(from)))].flatMap((from) =>
     edgesAt(node, from).map((edge) => ({ from, to: otherEnd(edge, from), id: routerIdOf(edge) ?? edge.id })),
   );
   const hinted = routeHints.flatMap((hops) =>
-    hops.map(({ nodeId, shortChannelId }, at) => ({
-      from: nodeId,
-      to: hops[at + 1]?.nodeId ?? payee,
-      id: shortChannelId,
-    })),
+    hops.map((hop, at) => ({ from: hop.nodeId, to: hops[at + 1]?.nodeId ?? payee, id: hop.shortChannelId })),
   );
-  return [...known, ...hinted]
-    .filter(({ from, to }) => keys.has(from + to))
-    .map(({ from, to, id }) => ({ shortChannelId: id, direction: directionOf(from, to) }));
+  const ignored = [...known, ...hinted].filter(({ from, to }) => keys.has(from + to));
+  return ignored.map(({ from, to, id }) => ({ shortChannelId: id, direction: directionOf(from, to) }));
 }
 
 const otherEnd = ({ nodeId1, nodeId2 }: Edge, from: NodeId): NodeId => (from === nodeId1 ? nodeId2 : nodeId1);
@@ -110,11 +98,12 @@ export const routeCalls: readonly Served[] = [
     // oxfmt-ignore
     fields: [
       'pubKey', 'sourcePubKey', 'amt', 'amtMsat', 'feeLimit', 'finalCltvDelta', 'cltvLimit', 'outgoingChanIds',
-      'lastHopPubkey', 'ignoredNodes', 'ignoredEdges', 'ignoredPairs', 'routeHints', 'destCustomRecords',
+      'lastHopPubkey', 'ignoredNodes', 'ignoredPairs', 'routeHints', 'destCustomRecords',
       'destFeatures', 'useMissionControl', 'timePref',
     ],
     removed: [{ number: 14, name: 'outgoing_chan_id', replacedBy: 'outgoingChanIds' }],
-    async run(query, { node }) {
+    async run(query, call) {
+      const { node } = call;
       if (query.sourcePubKey !== '' && vertexOf(query.sourcePubKey) !== node.nodeId)
         throw unsupported('source_pub_key', 'a route begins at this node');
       const amountMsat = amountOf(query.amt, query.amtMsat);
@@ -129,19 +118,20 @@ export const routeCalls: readonly Served[] = [
         throw failure('unknown required feature');
       const avoided = query.ignoredNodes.map(vertexOf);
       const firstChannels = query.outgoingChanIds.flatMap((id) => routerIdOf(edgeOf(node, id)) ?? []);
-      const details = {
-        paymentSecret: new Uint8Array(32),
-        customRecords: recordsOf(query.destCustomRecords).map(readRecord),
-      };
+      const customRecords = recordsOf(query.destCustomRecords).map(readRecord);
       const request: RouteRequest = {
         ...node.payments.routeRequestFor({ nodeId: payee, amountMsat, finalCltvDelta, maxCltvExpiryDelta: cltvLimit }),
         maxFeeMsat: feeLimitOf(query.feeLimit, amountMsat),
         weights: weightsOf(node, query.timePref, query.useMissionControl),
-        finalPayloadExtraBytes: finalPayloadExtraBytes(details, amountMsat),
+        finalPayloadExtraBytes: finalPayloadExtraBytes(
+          { paymentSecret: new Uint8Array(32), customRecords },
+          amountMsat,
+        ),
         invoiced: query.destFeatures.length > 0,
         routeHints: query.routeHints.map(({ hopHints }) =>
           hopHints.map((hop) => ({ ...hop, nodeId: vertexOf(hop.nodeId), shortChannelId: hop.chanId })),
         ),
+        exclude: { directions: query.useMissionControl ? failedHopsOf(call) : [] },
         steering: {
           firstChannels: query.outgoingChanIds.length > 0 ? firstChannels : undefined,
           lastHop: query.lastHopPubkey.length > 0 ? vertexOf(query.lastHopPubkey) : undefined,
@@ -149,7 +139,7 @@ export const routeCalls: readonly Served[] = [
           avoidNodes: avoided.filter((nodeId) => nodeId !== payee),
         },
       };
-      const route = avoided.includes(node.nodeId) ? undefined : search(node, request, query);
+      const route = avoided.includes(node.nodeId) ? undefined : search(node, request, query.ignoredPairs);
       if (route === undefined) throw failure('unable to find a path to destination');
       return {
         routes: [foundRouteOf(node, route, { customRecords: query.destCustomRecords })],

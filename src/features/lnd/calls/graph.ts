@@ -76,29 +76,28 @@ export const graphCalls: readonly Served[] = [
   unary(Lightning.method.describeGraph, {
     rest: ['GET /v1/graph'],
     ...reading,
-    fields: ['includeUnannounced', 'includeAuthProof'],
-    async run({ includeUnannounced, includeAuthProof }, call) {
+    fields: ['includeUnannounced'],
+    async run({ includeUnannounced }, call) {
       const { node } = call;
       const { edges, neighbours } = await whileAwaited(call, allEdges(node));
       const shown = edges.filter(({ isAnnounced }) => isAnnounced || includeUnannounced);
       const nodeSteps = mapped([...neighbours.keys()].toSorted(), (nodeId) => view.lndNodeOf(node, nodeId));
-      const edgeSteps = mapped(shown, (edge) => view.lndEdgeOf(node, edge, includeAuthProof));
+      const edgeSteps = mapped(shown, (edge) => view.lndEdgeOf(node, edge));
       return { nodes: await whileAwaited(call, nodeSteps), edges: await whileAwaited(call, edgeSteps) };
     },
   }),
   unary(Lightning.method.getNodeInfo, {
     rest: ['GET /v1/graph/node/{pub_key}'],
     ...reading,
-    fields: ['pubKey', 'includeChannels', 'includeAuthProof'],
-    async run({ pubKey, includeChannels, includeAuthProof }, call) {
+    fields: ['pubKey', 'includeChannels'],
+    async run({ pubKey, includeChannels }, call) {
       const { node } = call;
-      if (includeAuthProof && !includeChannels) throw failure('include_auth_proof depends on include_channels');
       if (pubKey.length !== 66) throw failure(`invalid vertex string length of ${pubKey.length}, want 66`);
       const nodeId = view.vertexOf(pubKey);
       const edges = view.edgesAt(node, nodeId);
       if (edges.length === 0 && nodeId !== node.nodeId) throw notFound('unable to find node');
       const shown = edges.filter(({ isAnnounced }) => isAnnounced && includeChannels);
-      const steps = mapped(shown, (edge) => view.lndEdgeOf(node, edge, includeAuthProof));
+      const steps = mapped(shown, (edge) => view.lndEdgeOf(node, edge));
       return {
         node: view.lndNodeOf(node, nodeId),
         numChannels: edges.length,
@@ -110,12 +109,12 @@ export const graphCalls: readonly Served[] = [
   unary(Lightning.method.getChanInfo, {
     rest: ['GET /v1/graph/edge/{chan_id}'],
     ...reading,
-    fields: ['chanId', 'chanPoint', 'includeAuthProof'],
-    async run({ chanId, chanPoint, includeAuthProof }, { node }) {
+    fields: ['chanId', 'chanPoint'],
+    async run({ chanId, chanPoint }, { node }) {
       if (chanId === 0n && chanPoint === '') throw failure('specify either chan_id or chan_point');
       const edge = chanId === 0n ? edgeAt(node, chanPoint) : view.edgeOf(node, chanId);
       if (edge === undefined) throw notFound('edge not found');
-      return view.lndEdgeOf(node, edge, includeAuthProof);
+      return view.lndEdgeOf(node, edge);
     },
   }),
   unary(Lightning.method.getNetworkInfo, {

@@ -16,6 +16,7 @@ import { inSlices, type Steps } from '../../../common/runtime/slices.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import type { PaymentsByIndex } from '../../../lightning/payments/storage/payment-store.ts';
 import type { Node } from '../../../node/node.ts';
+import { noteFailure } from '../failed-hops.ts';
 import { stream, unary, type Call, type Served } from '../method.ts';
 import { givenRouteOf, type FinalRecords } from '../routes.ts';
 import { Code, failure, notFound, StatusError } from '../status.ts';
@@ -65,7 +66,9 @@ export const paymentCalls: readonly Served[] = [
         const payment = find(call, target);
         if (payment.paymentIndex !== (begun ??= payment).paymentIndex || attempt >= payment.attempts.length)
           throw failure('another call is paying this hash now: TrackPaymentV2 shows the outcome');
-        if (payment.attempts[attempt]?.status !== 'inFlight') return attemptOf(call.node, payment, attempt, last);
+        if (payment.attempts[attempt]?.status === 'inFlight') continue;
+        noteFailure(call, payment.attempts[attempt]);
+        return attemptOf(call.node, payment, attempt, last);
       }
       throw failure('the call has ended, and the payment goes on');
     },

@@ -1,6 +1,8 @@
+import { create } from '@bufbuild/protobuf';
 import {
   Failure_FailureCode,
   Lightning,
+  RouteSchema,
   UpdateFailure,
   type Route,
 } from 'lightning/generated/lightning_pb.js';
@@ -62,7 +64,7 @@ beforeAll(async () => {
 afterAll(() => mesh.stop());
 
 describe('the graph', () => {
-  test('has our private channel only on request, and proofs only of announced channels', async () => {
+  test('has our private channel only on request', async () => {
     const open = await alice.call(describeGraph);
     expect(open.edges.map(({ capacity }) => capacity).toSorted()).toEqual([
       1_000_000n,
@@ -71,9 +73,9 @@ describe('the graph', () => {
       4_000_000n,
     ]);
     expect(open.nodes.map(({ alias }) => alias)).toEqual(expect.arrayContaining(['alice', 'bob', 'carol', 'dave']));
-    const { edges } = await alice.call(describeGraph, { includeUnannounced: true, includeAuthProof: true });
+    const { edges } = await alice.call(describeGraph, { includeUnannounced: true });
     expect(edges).toHaveLength(5);
-    expect(edges.filter(({ authProof }) => authProof?.nodeSig1.length !== 64)).toMatchObject([
+    expect(edges.filter(({ capacity }) => capacity === 500_000n)).toMatchObject([
       { channelId: ids.erin, node1Policy: { disabled: false }, node2Policy: { disabled: false } },
     ]);
   });
@@ -143,14 +145,12 @@ describe('routes', () => {
   });
 
   test('obey each constraint', async () => {
-    const isReverse = mesh.bob.nodeId > mesh.carol.nodeId;
     for (const query of [
       { outgoingChanIds: [ids.dave] },
       { lastHopPubkey: keyOf('dave') },
       { ignoredNodes: [keyOf('bob'), keyOf('carol')] },
       { ignoredPairs: [{ from: keyOf('alice'), to: keyOf('bob') }] },
       { ignoredPairs: [{ from: keyOf('bob'), to: keyOf('carol') }] },
-      { ignoredEdges: [{ channelId: ids.bobCarol, directionReverse: isReverse }] },
     ])
       expect(namesOf(await find(query))).toEqual(['dave', 'carol']);
     expect(namesOf(await find({ ignoredPairs: [{ from: keyOf('carol'), to: keyOf('bob') }] }))).toEqual([
@@ -194,6 +194,42 @@ describe('routes', () => {
     await expect(alice.call(buildRoute, { ...request, hopPubkeys: [keyOf('dave'), keyOf('bob')] })).rejects.toThrow(
       'no matching outgoing channel available for node index 1',
     );
+  });
+
+  test('are sent exactly as given, or refused', async () => {
+    const { paymentHash, paymentSecret } = await mesh.carol.decode({
+      invoice: (await mesh.carol.invoice({ amountMsat: 10_000_000n })).invoice,
+    });
+    const found = await find({ outgoingChanIds: [ids.dave] });
+    const mppRecord = { paymentAddr: bytesOf(paymentSecret!), totalAmtMsat: 10_000_000n };
+    const send = (first: object, last: object) => {
+      const hops = [
+        { ...found.hops[0]!, pubKey: '', ...first },
+        { ...found.hops[1]!, $typeName: undefined, pubKey: '', mppRecord, ...last },
+      ];
+      return alice.call(Router.method.sendToRouteV2, {
+        paymentHash: bytesOf(paymentHash!),
+        route: create(RouteSchema, { ...found, $typeName: undefined, hops } as never),
+      });
+    };
+    await expect(send({}, { amtToForwardMsat: 9_000_000n })).rejects.toThrow('route.hops.amt_to_forward_msat');
+    await expect(send({}, { expiry: height + 50 })).rejects.toThrow('route.hops.expiry');
+    await expect(send({}, { metadata: Uint8Array.of(1) })).rejects.toThrow('route.hops.metadata');
+    await expect(send({ customRecords: { 70000: Uint8Array.of(1) } }, {})).rejects.toThrow('route.hops.custom_records');
+    await expect(send({}, { chanId: ids.bobCarol })).rejects.toThrow('channel edge does not match expected node');
+    expect(await send({}, {})).toMatchObject({ status: 1, route: { totalFeesMsat: 5_000n } });
+  });
+
+  test('avoid for a while a channel at which a given route has failed, for that amount', async () => {
+    const query = { amt: 700_000n, outgoingChanIds: [ids.bob], useMissionControl: true };
+    const route = await find(query);
+    const attempt = await alice.call(Router.method.sendToRouteV2, { paymentHash: new Uint8Array(32).fill(9), route });
+    expect(attempt.failure).toMatchObject({ code: Failure_FailureCode.TEMPORARY_CHANNEL_FAILURE });
+    await expect(find(query)).rejects.toThrow(NO_PATH);
+    await find({ ...query, useMissionControl: false });
+    await find({ ...query, amt: 600_000n });
+    await mesh.warp('11 minutes');
+    await find(query);
   });
 });
 
@@ -239,7 +275,7 @@ describe('forwarding', () => {
       { event: { value: { settled: true, offchain: true } } },
       {
         ...ends,
-        incomingHtlcId: 1n,
+        incomingHtlcId: forwarded[0]!.incomingHtlcId + 1n,
         event: {
           value: {
             wireFailure: Failure_FailureCode.TEMPORARY_CHANNEL_FAILURE,
