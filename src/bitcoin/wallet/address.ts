@@ -80,3 +80,16 @@ function attempt<T>(decoder: () => T): T | undefined {
 export function segwitAddress([version = 0, , ...program]: Uint8Array, network: Network): string {
   return address.toBech32(Uint8Array.from(program), version === 0 ? 0 : version - opcodes.OP_RESERVED, network.bech32);
 }
+
+/** Returns the address of an output script, if it has one. */
+export function addressOfScript(script: Uint8Array, network: Network): string | undefined {
+  const [first = 0, length] = script;
+  const isSegwit = first === 0 || (first >= opcodes.OP_1 && first <= opcodes.OP_16);
+  if (isSegwit)
+    return length === script.length - 2 && length >= 2 && length <= 40 ? segwitAddress(script, network) : undefined;
+  try {
+    return address.fromOutputScript(script, network);
+  } catch {
+    return undefined;
+  }
+}

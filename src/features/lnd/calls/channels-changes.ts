@@ -1,14 +1,7 @@
 /** Opens and closes channels. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { MessageInitShape as Init } from '@bufbuild/protobuf';
 import type { Transaction } from 'bitcoinjs-lib';
-import {
-  ChannelPointSchema,
-  CommitmentType,
-  Lightning,
-  type ChannelCloseUpdateSchema,
-  type ChannelPoint,
-  type OpenChannelRequest,
-} from 'lightning/generated/lightning_pb.js';
+import * as pb from 'lightning/generated/lightning_pb.js';
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
@@ -38,7 +31,7 @@ const OPEN_FIELDS = [
   ...(['useFeeRate', 'minHtlcMsat', 'remoteCsvDelay', 'commitmentType', 'scidAlias'] as const),
   ...FEE_FIELDS,
 ] as const;
-type OpenRequest = Pick<OpenChannelRequest, (typeof OPEN_FIELDS)[number]>;
+type OpenRequest = Pick<pb.OpenChannelRequest, (typeof OPEN_FIELDS)[number]>;
 
 /** Runnel takes these terms from its settings, so a request may only repeat them. */
 function checkFixedTerms({ options, opener, peers }: Node, nodeId: string, request: OpenRequest): void {
@@ -49,19 +42,11 @@ function checkFixedTerms({ options, opener, peers }: Node, nodeId: string, reque
     throw unsupported('min_htlc_msat', `the setting channel.htlc_minimum_msat makes it ${htlcMinimumMsat}`);
   if (remoteCsvDelay !== 0 && remoteCsvDelay !== delay)
     throw unsupported('remote_csv_delay', `the setting channel.to_self_delay makes it ${delay}`);
-  const isZeroFee = opener.isZeroFeeWith(nodeId);
-  if (
-    commitmentType !== CommitmentType.UNKNOWN_COMMITMENT_TYPE &&
-    (commitmentType !== CommitmentType.ANCHORS || isZeroFee)
-  )
-    throw unsupported(
-      'commitment_type',
-      `a channel with this peer has ${isZeroFee ? 'zero-fee commitments' : 'anchors'}`,
-    );
-  if (
-    scidAlias &&
-    !(request.private && hasNegotiated({ features: peers.channelFeatures(nodeId) }, 'option_scid_alias'))
-  )
+  const type = opener.isZeroFeeWith(nodeId) ? undefined : pb.CommitmentType.ANCHORS;
+  if (commitmentType !== pb.CommitmentType.UNKNOWN_COMMITMENT_TYPE && commitmentType !== type)
+    throw unsupported('commitment_type', `this channel would have ${type ? 'anchors' : 'zero-fee commitments'}`);
+  const hasAliases = hasNegotiated({ features: peers.channelFeatures(nodeId) }, 'option_scid_alias');
+  if (scidAlias && !(request.private && hasAliases))
     throw unsupported('scid_alias', 'it needs a private channel, and a peer that supports option_scid_alias');
 }
 
@@ -122,18 +107,15 @@ async function* follow(call: Call, channelIndex: number): AsyncGenerator<ShownCh
 
 const endOf = ({ failure: reason }: ChannelData): string => (reason ? failureWords(reason) : 'the channel was closed');
 
-export function outpointOf(point: ChannelPoint | undefined): string {
+export function outpointOf(point: pb.ChannelPoint | undefined): string {
   if (point === undefined) throw failure('must specify channel point in close channel');
-  allowOnly(ChannelPointSchema, point, ['fundingTxid', 'outputIndex'], 'channel_point');
+  allowOnly(pb.ChannelPointSchema, point, ['fundingTxid', 'outputIndex'], 'channel_point');
   const { value = '' } = point.fundingTxid;
   return `${typeof value === 'string' ? value.toLowerCase() : displayHash(value)}:${point.outputIndex}`;
 }
 
-function closeUpdateOf(data: ChannelData, transaction: Transaction): MessageInitShape<typeof ChannelCloseUpdateSchema> {
-  const update: MessageInitShape<typeof ChannelCloseUpdateSchema> = {
-    closingTxid: txidOf(transaction.getId()),
-    success: true,
-  };
+function closeUpdateOf(data: ChannelData, transaction: Transaction): Init<typeof pb.ChannelCloseUpdateSchema> {
+  const update: Init<typeof pb.ChannelCloseUpdateSchema> = { closingTxid: txidOf(transaction.getId()), success: true };
   for (const { script: pkScript, value: amountSat } of data.ending === undefined ? transaction.outs : []) {
     const isLocal = equals(pkScript, data.localShutdownScript);
     update[isLocal ? 'localCloseOutput' : 'remoteCloseOutput'] = { amountSat, pkScript, isLocal };
@@ -144,14 +126,14 @@ function closeUpdateOf(data: ChannelData, transaction: Transaction): MessageInit
 const WRITE = { permissions: ['onchain:write', 'offchain:write'], needs: 'all' } as const;
 
 export const channelChangeCalls: readonly Served[] = [
-  unary(Lightning.method.openChannelSync, {
+  unary(pb.Lightning.method.openChannelSync, {
     rest: ['POST /v1/channels'],
     ...WRITE,
     fields: OPEN_FIELDS,
     run: async (request, call) => channelPointOf(await open(request, call)),
   }),
 
-  stream(Lightning.method.openChannel, {
+  stream(pb.Lightning.method.openChannel, {
     rest: ['POST /v1/channels/stream'],
     ...WRITE,
     fields: OPEN_FIELDS,
@@ -171,7 +153,7 @@ export const channelChangeCalls: readonly Served[] = [
     },
   }),
 
-  stream(Lightning.method.closeChannel, {
+  stream(pb.Lightning.method.closeChannel, {
     rest: ['DELETE /v1/channels/{channel_point.funding_txid_str}/{channel_point.output_index}'],
     ...WRITE,
     fields: ['channelPoint', 'force', 'deliveryAddress', 'noWait', ...FEE_FIELDS],

@@ -1,31 +1,28 @@
-/** Shows a channel that is opening or open, in lnd's terms. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import {
-  CommitmentType,
-  Initiator,
-  type ChannelConstraintsSchema,
-  type ChannelPointSchema,
-  type ChannelSchema,
-  type PendingChannelsResponse_PendingChannelSchema,
-} from 'lightning/generated/lightning_pb.js';
-import { commitmentSpec } from '../../../../machines/channel/commitments/balances.ts';
+/** Shows a channel in lnd's terms, from its opening to its close. */
+import type { MessageInitShape as Init } from '@bufbuild/protobuf';
+import * as pb from 'lightning/generated/lightning_pb.js';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
-import { isClosingCooperatively } from '../../../../machines/channel/lifecycle.ts';
+import { hasEnded, isClosingCooperatively } from '../../../../machines/channel/lifecycle.ts';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { onFirstFunding } from '../../../../machines/channel/splice/funding-views.ts';
-import { ANCHOR_SAT, MAX_SHARED_ANCHOR_SAT, openerCost } from '../../../../machines/commitment/fees.ts';
-import type { CommitmentHtlc } from '../../../../machines/commitment/spec.ts';
 import { stageOf } from '../../../../machines/htlc/htlc-states.ts';
-import { displayTxid } from '../../../../protocols/hex.ts';
-import { maxOf, minOf, sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { displayHash, displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { commitmentsOf } from '../../../api/answers/channels/commitment-views.ts';
+import { shownLive } from '../../../api/answers/channels/shown-channel.ts';
+import { closingTransaction, mutualShare } from '../../../api/answers/closing/closing-view.ts';
+import { subjectOf } from '../../../api/answers/closing/pending-api.ts';
+import type { PendingChannel, PendingOutput } from '../../../api/answers/closing/pending-view.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import type { ChannelTotals } from '../../../lightning/channels/channel-rows.ts';
+import { figuresOf } from '../../../lightning/channels/commitment-figures.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Node } from '../../../node/node.ts';
 import { secondsOf } from '../values.ts';
+import { outPointOf } from './wallet-terms.ts';
 
-/** The weights of a signed commitment without outputs, and of each kind of output (BOLT 3, "Expected Weights"). */
-const WEIGHT = { base: 428, p2wsh: 172, p2wpkh: 124, sharedAnchor: 52 } as const;
+const AnchorState = pb.PendingChannelsResponse_ForceClosedChannel_AnchorState;
+const ClosureType = pb.ChannelCloseSummary_ClosureType;
 
 /** Like lnd, this lists a channel as open until its closing transaction is signed. */
 export const isListedOpen = ({ lifecycle, data }: LiveChannel): boolean =>
@@ -37,7 +34,7 @@ export const isActive = ({ lifecycle, value, isFunded }: LiveChannel): boolean =
 export const pointTextOf = ({ funding }: ChannelData): string =>
   funding === undefined ? '' : `${displayTxid(funding.txid)}:${funding.outputIndex}`;
 
-export const channelPointOf = ({ funding }: ChannelData): MessageInitShape<typeof ChannelPointSchema> => ({
+export const channelPointOf = ({ funding }: ChannelData): Init<typeof pb.ChannelPointSchema> => ({
   fundingTxid: { case: 'fundingTxidBytes', value: funding?.txid ?? new Uint8Array() },
   outputIndex: funding?.outputIndex ?? 0,
 });
@@ -52,53 +49,16 @@ export function idsOf(data: ChannelData): { chanId: bigint; aliasScids: bigint[]
   };
 }
 
-interface Figures {
-  /** The opener's balance is less the fee of the commitment and its anchors. */
-  readonly localMsat: Msat;
-  readonly remoteMsat: Msat;
-  readonly htlcs: readonly CommitmentHtlc[];
-  /** The part of the capacity that no output has, which includes dust. */
-  readonly commitFee: Sat;
-  readonly commitWeight: bigint;
-  readonly feePerKw: bigint;
-}
-
-/** Describes our latest commitment without building it, which would derive keys for each channel of a list. */
-export function figuresOf({ data, htlcs: table }: LiveChannel): Figures {
-  const format = formatOf(data);
-  const { toLocalMsat, toRemoteMsat, htlcs, feeratePerKw } = commitmentSpec(data, table, 'local', 'latest');
-  const hasOutput = (amountSat: Sat): boolean => amountSat >= data.local.dustLimitSatoshis;
-  const htlcsSat = htlcs.map(({ amountMsat }) => toSatFloor(amountMsat)).filter(hasOutput);
-  const costMsat = toMsat(openerCost(format, feeratePerKw, htlcsSat.length));
-  const localMsat = maxOf(0n, toLocalMsat - (data.isOpener ? costMsat : 0n));
-  const remoteMsat = maxOf(0n, toRemoteMsat - (data.isOpener ? 0n : costMsat));
-  const balancesSat = [localMsat, remoteMsat].map(toSatFloor).filter(hasOutput);
-  const outputsSat = [...balancesSat, ...htlcsSat];
-  const restSat = data.fundingSatoshis - sumOf(outputsSat);
-  // BOLT 3, "Commitment Transaction Outputs": a side has an anchor if it has a balance output, or if any HTLC has one.
-  const numAnchors = htlcsSat.length > 0 ? 2 : balancesSat.length;
-  const toRemoteSaving = hasOutput(toSatFloor(remoteMsat)) ? WEIGHT.p2wsh - WEIGHT.p2wpkh : 0;
-  const [anchorsSat, moreWeight] =
-    format === 'zero_fee'
-      ? [minOf(restSat, MAX_SHARED_ANCHOR_SAT), WEIGHT.sharedAnchor - toRemoteSaving]
-      : [BigInt(numAnchors) * ANCHOR_SAT, numAnchors * WEIGHT.p2wsh];
-  const commitWeight = BigInt(WEIGHT.base + outputsSat.length * WEIGHT.p2wsh + moreWeight);
-  // A backup holds no commitment.
-  const commitFee = data.isRecovered ? 0n : restSat - anchorsSat;
-  return { localMsat, remoteMsat, htlcs, commitFee, commitWeight, feePerKw: BigInt(feeratePerKw) };
-}
-
 /** lnd has no name for zero-fee commitments. */
-const commitmentTypeOf = (data: ChannelData): CommitmentType =>
-  formatOf(data) === 'anchors' && !data.isRecovered ? CommitmentType.ANCHORS : CommitmentType.UNKNOWN_COMMITMENT_TYPE;
+const commitmentTypeOf = (data: ChannelData): pb.CommitmentType =>
+  formatOf(data) === 'anchors' && !data.isRecovered
+    ? pb.CommitmentType.ANCHORS
+    : pb.CommitmentType.UNKNOWN_COMMITMENT_TYPE;
 
-export const openerOf = ({ isOpener }: ChannelData): Initiator => (isOpener ? Initiator.LOCAL : Initiator.REMOTE);
+const openerOf = ({ isOpener }: ChannelData): pb.Initiator => (isOpener ? pb.Initiator.LOCAL : pb.Initiator.REMOTE);
 
 /** lnd lists the limits that a side must obey, whereas BOLT 2 lists those that it sets for the other side. */
-const constraintsOf = (
-  side: SideParameters,
-  other: SideParameters,
-): MessageInitShape<typeof ChannelConstraintsSchema> => ({
+const constraintsOf = (side: SideParameters, other: SideParameters): Init<typeof pb.ChannelConstraintsSchema> => ({
   csvDelay: other.toSelfDelay,
   chanReserveSat: other.channelReserveSatoshis,
   dustLimitSat: side.dustLimitSatoshis,
@@ -117,7 +77,7 @@ export function openChannelOf(
   channel: LiveChannel,
   totals: ChannelTotals | undefined,
   peerAlias = '',
-): MessageInitShape<typeof ChannelSchema> {
+): Init<typeof pb.ChannelSchema> {
   const { data } = channel;
   const { local, remote = local } = data;
   const { localMsat, remoteMsat, htlcs: _, ...commitment } = figuresOf(channel);
@@ -168,7 +128,7 @@ export function openChannelOf(
 export function pendingChannelOf(
   channel: LiveChannel,
   chanStatusFlags = '',
-): MessageInitShape<typeof PendingChannelsResponse_PendingChannelSchema> {
+): Init<typeof pb.PendingChannelsResponse_PendingChannelSchema> {
   const { data } = channel;
   const { localMsat, remoteMsat } = figuresOf(channel);
   return {
@@ -183,5 +143,140 @@ export function pendingChannelOf(
     commitmentType: commitmentTypeOf(data),
     chanStatusFlags,
     private: !data.announce,
+  };
+}
+
+/** An anchor may never be worth its sweep, so it does not keep a channel pending. */
+const isAwaited = ({ kind, account }: PendingOutput): boolean => account === 'limbo' && kind !== 'anchor';
+
+/**
+ * Whether lnd would list the channel as closed: its close has confirmed, and no output is left to claim. Runnel itself
+ * watches the channel until these transactions are too deep for a reorg.
+ */
+export const isResolved = ({ state, closing, outputs, numHtlcs }: PendingChannel): boolean =>
+  hasEnded(state) || ((closing?.confirmations ?? 0) > 0 && numHtlcs === 0 && !outputs.some(isAwaited));
+
+const CLOSURES = {
+  mutual: ClosureType.COOPERATIVE_CLOSE,
+  local: ClosureType.LOCAL_FORCE_CLOSE,
+  remote: ClosureType.REMOTE_FORCE_CLOSE,
+  remoteNext: ClosureType.REMOTE_FORCE_CLOSE,
+  ahead: ClosureType.REMOTE_FORCE_CLOSE,
+  unknown: ClosureType.REMOTE_FORCE_CLOSE,
+  revoked: ClosureType.BREACH_CLOSE,
+} as const;
+
+function closerOf({ simpleClose }: ChannelData, { closing }: PendingChannel): pb.Initiator {
+  // With option_simple_close, the side that asked for the close pays. Otherwise only the journal knows who asked.
+  if (closing === undefined || (closing.kind === 'mutual' && simpleClose === undefined)) return pb.Initiator.UNKNOWN;
+  const isLocal = closing.kind === 'mutual' ? simpleClose?.pays === true : closing.kind === 'local';
+  return isLocal ? pb.Initiator.LOCAL : pb.Initiator.REMOTE;
+}
+
+function statusFlagsOf(data: ChannelData, view: PendingChannel): string {
+  if (view.state === 'fallenBehind') return data.isRecovered ? 'ChanStatusRestored' : 'ChanStatusLocalDataLoss';
+  const closer = closerOf(data, view);
+  return [
+    ...(view.closing?.kind === 'local' ? ['ChanStatusBorked', 'ChanStatusCommitBroadcasted'] : []),
+    ...(view.closing?.kind === 'mutual' ? ['ChanStatusCoopBroadcasted'] : []),
+    ...(closer === pb.Initiator.LOCAL ? ['ChanStatusLocalCloseInitiator'] : []),
+    ...(closer === pb.Initiator.REMOTE ? ['ChanStatusRemoteCloseInitiator'] : []),
+  ].join('|');
+}
+
+export function waitingCloseOf(
+  node: Node,
+  channel: LiveChannel,
+  view: PendingChannel,
+  withRaw: boolean,
+): Init<typeof pb.PendingChannelsResponse_WaitingCloseChannelSchema> {
+  const { data, htlcs, keys } = channel;
+  const { local, remote } = commitmentsOf(data, htlcs, (number) => keys.channel.perCommitmentPoint(number)) ?? {};
+  const transaction = withRaw ? closingTransaction(subjectOf(node, shownLive(node, channel))) : undefined;
+  const pending = pendingChannelOf(channel, statusFlagsOf(data, view));
+  return {
+    channel: pending,
+    limboBalance: pending.localBalance ?? 0n,
+    commitments: {
+      localTxid: local?.txid ?? '',
+      remoteTxid: remote?.txid ?? '',
+      localCommitFeeSat: local?.feeSat ?? 0n,
+      remoteCommitFeeSat: remote?.feeSat ?? 0n,
+    },
+    closingTxid: view.closing?.txid ?? '',
+    closingTxHex: transaction?.toHex() ?? '',
+    blocksTilCloseConfirmed: 1,
+  };
+}
+
+export function forceClosingOf(
+  { height }: Node,
+  channel: LiveChannel,
+  { outputs, closing, totals }: PendingChannel,
+): Init<typeof pb.PendingChannelsResponse_ForceClosedChannelSchema> {
+  const maturityOf = (output: PendingOutput | undefined): { maturityHeight: number; blocksTilMaturity: number } => {
+    const { waitsFor, untilHeight } = output ?? {};
+    if (untilHeight === undefined || waitsFor === 'depth') return { maturityHeight: 0, blocksTilMaturity: 0 };
+    // After a CSV delay, lnd names the first block that may hold the sweep. Runnel names the block before it.
+    const maturityHeight = untilHeight + (waitsFor === 'delay' ? 1 : 0);
+    return { maturityHeight, blocksTilMaturity: maturityHeight - height };
+  };
+  const anchor = outputs.find(({ kind }) => kind === 'anchor');
+  const isAnchorLost = anchor === undefined || anchor.holder === 'peer';
+  return {
+    channel: pendingChannelOf(channel),
+    closingTxid: closing?.txid ?? '',
+    limboBalance: totals.limboSat,
+    recoveredBalance: totals.recoveredSat,
+    pendingHtlcs: outputs
+      .filter(({ htlc, outpoint, holder }) => htlc !== undefined && outpoint !== undefined && holder === 'nobody')
+      .map((output) => ({
+        incoming: output.htlc?.direction === 'received',
+        amount: output.amountSat,
+        outpoint: output.outpoint ?? '',
+        stage: output.kind.endsWith('second_stage') ? 2 : 1,
+        ...maturityOf(output),
+      })),
+    anchor: isAnchorLost ? AnchorState.LOST : anchor.holder === 'us' ? AnchorState.RECOVERED : AnchorState.LIMBO,
+    ...maturityOf(outputs.find(({ kind }) => kind === 'to_local' || kind === 'to_remote')),
+  };
+}
+
+function resolutionOf(output: PendingOutput, isOwnCommitment: boolean): Init<typeof pb.ResolutionSchema>[] {
+  const { kind, htlc, outpoint, holder, amountSat, spendingTxid: sweepTxid } = output;
+  if (outpoint === undefined || sweepTxid === undefined) return [];
+  const { ANCHOR, COMMIT, INCOMING_HTLC, OUTGOING_HTLC } = pb.ResolutionType;
+  const { CLAIMED, UNCLAIMED, FIRST_STAGE, TIMEOUT } = pb.ResolutionOutcome;
+  const known = { outpoint: outPointOf(outpoint), amountSat, sweepTxid };
+  const isOurs = holder === 'us';
+  if (htlc === undefined)
+    return [{ resolutionType: kind === 'anchor' ? ANCHOR : COMMIT, outcome: isOurs ? CLAIMED : UNCLAIMED, ...known }];
+  const isIncoming = htlc.direction === 'received';
+  const isClaimed = isIncoming === isOurs || (isOurs && kind.startsWith('revoked'));
+  const outcome = isOwnCommitment && isOurs && kind === 'htlc' ? FIRST_STAGE : isClaimed ? CLAIMED : TIMEOUT;
+  return [{ resolutionType: isIncoming ? INCOMING_HTLC : OUTGOING_HTLC, outcome, ...known }];
+}
+
+export function closedChannelOf(data: ChannelData, view: PendingChannel): Init<typeof pb.ChannelCloseSummarySchema> {
+  const { closing, outputs } = view;
+  const sumWhere = (isCounted: (output: PendingOutput) => boolean): Sat =>
+    sumOf(outputs.filter(isCounted).map(({ amountSat }) => amountSat));
+  const isOwnCommitment = closing?.kind === 'local';
+  const balanceSat = sumWhere(({ kind }) => kind === 'to_local' || kind === 'to_remote');
+  const offeredSat = sumWhere(({ kind, htlc }) => kind === 'htlc' && htlc?.direction === 'offered');
+  return {
+    channelPoint: pointTextOf(data),
+    chainHash: displayHash(data.chainHash),
+    closingTxHash: closing?.txid ?? '0'.repeat(64),
+    remotePubkey: hexOf(data.remoteNodeId),
+    capacity: data.fundingSatoshis,
+    closeHeight: data.fundingSpend?.blockHeight ?? 0,
+    settledBalance: closing?.kind === 'mutual' ? mutualShare(data) : balanceSat,
+    timeLockedBalance: isOwnCommitment ? balanceSat + offeredSat : 0n,
+    closeType: closing === undefined ? ClosureType.FUNDING_CANCELED : CLOSURES[closing.kind],
+    openInitiator: openerOf(data),
+    closeInitiator: closerOf(data, view),
+    resolutions: outputs.flatMap((output) => resolutionOf(output, isOwnCommitment)),
+    ...idsOf(data),
   };
 }

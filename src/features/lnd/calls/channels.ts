@@ -1,9 +1,11 @@
-/** Lists channels and their balances. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import { Lightning, type PendingChannelsResponse_PendingOpenChannelSchema } from 'lightning/generated/lightning_pb.js';
-import { isPendingClose } from '../../../../machines/channel/lifecycle.ts';
+/** Lists channels and their balances, and reports their changes. */
+import type { MessageInitShape as Init } from '@bufbuild/protobuf';
+import * as pb from 'lightning/generated/lightning_pb.js';
+import { channelIdOf } from '../../../../machines/channel/context.ts';
+import { isPendingClose, isPendingOpen } from '../../../../machines/channel/lifecycle.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../../machines/channel/resolution/deadlines.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import { confirmationsOf } from '../../../api/answers/channels/part-views.ts';
 import { aliasOf, shownAt, shownLive } from '../../../api/answers/channels/shown-channel.ts';
@@ -11,15 +13,16 @@ import { hereOf, pendingOf } from '../../../api/answers/closing/pending-api.ts';
 import { isAllowed, rights } from '../../../api/rights.ts';
 import type { Token } from '../../../api/tokens/token.ts';
 import { inSlices, type Steps } from '../../../common/runtime/slices.ts';
+import { figuresOf } from '../../../lightning/channels/commitment-figures.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { localChannels } from '../../../lightning/channels/local-channels.ts';
 import type { Node } from '../../../node/node.ts';
-import { unary, type Served } from '../method.ts';
+import { stream, unary, type Served } from '../method.ts';
 import { failure } from '../status.ts';
 import { hexIfSet } from '../values.ts';
-import { closedChannelOf, forceClosingOf, isResolved, waitingCloseOf } from './channels-closing.ts';
-import { subscribeChannelEvents } from './channels-events.ts';
-import { figuresOf, isActive, isListedOpen, openChannelOf, pendingChannelOf } from './channels-views.ts';
+import * as views from './channels-views.ts';
+
+const Type = pb.ChannelEventUpdate_UpdateType;
 
 /** Visits each item, and lets the node work in between. */
 function visit<Item>(node: Node, items: Iterable<Item>, each: (item: Item) => void): Promise<void> {
@@ -41,11 +44,11 @@ function spendableBy({ channels, payments }: Node, token: Token): Msat {
 function pendingOpenOf(
   { height }: Node,
   channel: LiveChannel,
-): MessageInitShape<typeof PendingChannelsResponse_PendingOpenChannelSchema> {
+): Init<typeof pb.PendingChannelsResponse_PendingOpenChannelSchema> {
   const { data } = channel;
   const { commitFee, commitWeight, feePerKw } = figuresOf(channel);
   return {
-    channel: pendingChannelOf(channel),
+    channel: views.pendingChannelOf(channel),
     commitFee,
     commitWeight,
     feePerKw,
@@ -57,10 +60,106 @@ function pendingOpenOf(
 
 const OFFCHAIN_READ = { permissions: ['offchain:read'], needs: ['read'] } as const;
 
+type Update = Init<typeof pb.ChannelEventUpdateSchema>;
+
+/** What the client has been told about a channel. */
+interface Told {
+  readonly index: number;
+  stage: 'nothing' | 'pending' | 'open' | 'closed' | 'resolved';
+  /** The funding outpoint with which the channel was reported as open. */
+  point: string;
+  activeAt: Init<typeof pb.ChannelPointSchema> | undefined;
+}
+
+function toldAtStart(node: Node, channel: LiveChannel): Told {
+  const { index, data, lifecycle } = channel;
+  const told = {
+    index,
+    point: views.pointTextOf(data),
+    activeAt: views.isActive(channel) ? views.channelPointOf(data) : undefined,
+  };
+  if (isPendingOpen(lifecycle)) return { stage: lifecycle === 'opening' ? 'nothing' : 'pending', ...told };
+  const shown = data.fundingSpend && shownAt(node, index);
+  return { stage: shown ? (views.isResolved(pendingOf(node, shown).view) ? 'resolved' : 'closed') : 'open', ...told };
+}
+
+/** `isOnline` comes from the event, so that a slow client also hears of a short disconnection. */
+function* updatesOf(node: Node, told: Told, isOnline: boolean): Generator<Update> {
+  const shown = shownAt(node, told.index);
+  if (shown === undefined || told.stage === 'resolved' || shown.live?.lifecycle === 'opening') return;
+  const { live, snapshot } = shown;
+  const { data } = snapshot;
+  if (data.funding === undefined || (told.stage === 'nothing' && live === undefined)) return;
+  const value = views.channelPointOf(data);
+  const isMoved = told.point !== views.pointTextOf(data);
+  if (told.activeAt !== undefined && (!isOnline || isMoved)) {
+    yield { type: Type.INACTIVE_CHANNEL, channel: { case: 'inactiveChannel', value: told.activeAt } };
+    told.activeAt = undefined;
+  }
+  if (told.stage === 'nothing') {
+    yield { type: Type.PENDING_OPEN_CHANNEL, channel: { case: 'pendingOpenChannel', value: { ...data.funding } } };
+    told.stage = 'pending';
+  }
+  if (live !== undefined && views.isListedOpen(live)) {
+    // After a splice, the channel is reported as open again, with its new funding outpoint.
+    if (told.stage === 'pending' || isMoved) {
+      const channel = views.openChannelOf(node, live, node.channelStore.totals(told.index).get(told.index));
+      yield { type: Type.OPEN_CHANNEL, channel: { case: 'openChannel', value: channel } };
+      [told.stage, told.point] = ['open', views.pointTextOf(data)];
+    }
+    if (isOnline && told.activeAt === undefined) {
+      yield { type: Type.ACTIVE_CHANNEL, channel: { case: 'activeChannel', value } };
+      told.activeAt = value;
+    }
+  }
+  if (isOnline || (live !== undefined && data.fundingSpend === undefined)) return;
+  const { view } = pendingOf(node, shown);
+  if (told.stage !== 'closed')
+    yield { type: Type.CLOSED_CHANNEL, channel: { case: 'closedChannel', value: views.closedChannelOf(data, view) } };
+  told.stage = views.isResolved(view) ? 'resolved' : 'closed';
+  if (told.stage === 'resolved')
+    yield { type: Type.FULLY_RESOLVED_CHANNEL, channel: { case: 'fullyResolvedChannel', value } };
+}
+
+const subscribeChannelEvents: Served = stream(pb.Lightning.method.subscribeChannelEvents, {
+  rest: ['GET /v1/channels/subscribe'],
+  ...OFFCHAIN_READ,
+  fields: [],
+  async *run(_request, call) {
+    const { node } = call;
+    const events = call.events(['channel', 'output', 'block']);
+    const known = new Map<string, Told>();
+    /** The confirmation of a close may change no state, and then only a block announces it. */
+    const closing = new Set<Told>();
+    for (const channel of node.channels.all()) {
+      if (channel.lifecycle === 'opening') continue;
+      const told = toldAtStart(node, channel);
+      known.set(hexOf(channelIdOf(channel.data)), told);
+      if (channel.lifecycle !== 'normal') closing.add(told);
+    }
+    for await (const event of events) {
+      if (event.type !== 'channel') {
+        for (const told of closing) yield* updatesOf(node, told, false);
+        continue;
+      }
+      const { channelId, nodeId, state, connection } = event;
+      const index = state === 'opening' ? undefined : node.channels.find(nodeId, bytesOf(channelId))?.index;
+      if (index !== undefined && !known.has(channelId))
+        known.set(channelId, { index, stage: 'nothing', point: '', activeAt: undefined });
+      const told = known.get(channelId);
+      if (told === undefined) continue;
+      yield* updatesOf(node, told, state === 'normal' && connection === 'online');
+      if (state === 'normal' || told.stage === 'resolved') closing.delete(told);
+      else closing.add(told);
+      if (state === 'closed' || state === 'abandoned') known.delete(channelId);
+    }
+  },
+});
+
 export const channelCalls: readonly Served[] = [
   subscribeChannelEvents,
 
-  unary(Lightning.method.listChannels, {
+  unary(pb.Lightning.method.listChannels, {
     rest: ['GET /v1/channels'],
     ...OFFCHAIN_READ,
     fields: ['activeOnly', 'inactiveOnly', 'publicOnly', 'privateOnly', 'peer', 'peerAliasLookup'],
@@ -70,18 +169,18 @@ export const channelCalls: readonly Served[] = [
       if (peer.length > 0 && peer.length !== 33) throw failure('invalid `peer` key: expected 33 bytes');
       const nodeId = hexIfSet(peer);
       const totals = node.channelStore.totals();
-      const channels: ReturnType<typeof openChannelOf>[] = [];
+      const channels: ReturnType<typeof views.openChannelOf>[] = [];
       await visit(node, nodeId === undefined ? node.channels.all() : node.channels.ofPeer(nodeId), (channel) => {
-        if (!isListedOpen(channel) || (isActive(channel) ? inactiveOnly : activeOnly)) return;
+        if (!views.isListedOpen(channel) || (views.isActive(channel) ? inactiveOnly : activeOnly)) return;
         if (channel.data.announce ? privateOnly : publicOnly) return;
         const alias = peerAliasLookup ? aliasOf(node, channel.nodeId) : undefined;
-        channels.push(openChannelOf(node, channel, totals.get(channel.index), alias));
+        channels.push(views.openChannelOf(node, channel, totals.get(channel.index), alias));
       });
       return { channels };
     },
   }),
 
-  unary(Lightning.method.channelBalance, {
+  unary(pb.Lightning.method.channelBalance, {
     rest: ['GET /v1/balance/channels'],
     permissions: ['offchain:read'],
     // LNbits and cashu mints make this call to test their connection.
@@ -90,7 +189,7 @@ export const channelCalls: readonly Served[] = [
     async run(_request, { node, caller }) {
       const isRestricted = caller !== undefined && !isAllowed(caller, ['read']);
       const channels = isRestricted ? [] : [...node.channels.all()];
-      const open = channels.filter(isListedOpen).map(figuresOf);
+      const open = channels.filter(views.isListedOpen).map(figuresOf);
       const opening = channels.filter(({ lifecycle }) => lifecycle === 'confirming').map(figuresOf);
       const sum = (figures: typeof open, side: 'localMsat' | 'remoteMsat'): Msat =>
         sumOf(figures.map((each) => each[side]));
@@ -112,21 +211,22 @@ export const channelCalls: readonly Served[] = [
     },
   }),
 
-  unary(Lightning.method.pendingChannels, {
+  unary(pb.Lightning.method.pendingChannels, {
     rest: ['GET /v1/channels/pending'],
     ...OFFCHAIN_READ,
     fields: ['includeRawTx'],
     async run({ includeRawTx }, { node }) {
       const here = hereOf(node);
       const opening: ReturnType<typeof pendingOpenOf>[] = [];
-      const waiting: ReturnType<typeof waitingCloseOf>[] = [];
-      const forced: ReturnType<typeof forceClosingOf>[] = [];
+      const waiting: ReturnType<typeof views.waitingCloseOf>[] = [];
+      const forced: ReturnType<typeof views.forceClosingOf>[] = [];
       await visit(node, node.channels.all(), (channel) => {
         if (channel.lifecycle === 'confirming') opening.push(pendingOpenOf(node, channel));
-        if (!isPendingClose(channel.lifecycle) || isListedOpen(channel)) return;
+        if (!isPendingClose(channel.lifecycle) || views.isListedOpen(channel)) return;
         const { view } = pendingOf(node, shownLive(node, channel), here);
-        if (channel.data.fundingSpend === undefined) waiting.push(waitingCloseOf(node, channel, view, includeRawTx));
-        else if (!isResolved(view)) forced.push(forceClosingOf(node, channel, view));
+        if (channel.data.fundingSpend === undefined)
+          waiting.push(views.waitingCloseOf(node, channel, view, includeRawTx));
+        else if (!views.isResolved(view)) forced.push(views.forceClosingOf(node, channel, view));
       });
       return {
         totalLimboBalance: sumOf([...waiting, ...forced].map(({ limboBalance = 0n }) => limboBalance)),
@@ -137,7 +237,7 @@ export const channelCalls: readonly Served[] = [
     },
   }),
 
-  unary(Lightning.method.closedChannels, {
+  unary(pb.Lightning.method.closedChannels, {
     rest: ['GET /v1/channels/closed'],
     ...OFFCHAIN_READ,
     fields: ['cooperative', 'localForce', 'remoteForce', 'breach', 'fundingCanceled', 'abandoned'],
@@ -146,7 +246,7 @@ export const channelCalls: readonly Served[] = [
       const wanted = [cooperative, localForce, remoteForce, breach, fundingCanceled, abandoned];
       const here = hereOf(node);
       const spent = [...node.channels.all()].filter(({ data }) => data.fundingSpend !== undefined);
-      const channels: ReturnType<typeof closedChannelOf>[] = [];
+      const channels: ReturnType<typeof views.closedChannelOf>[] = [];
       await visit(
         node,
         new Set([...node.channelStore.indexes('ended'), ...spent.map(({ index }) => index)]),
@@ -154,8 +254,9 @@ export const channelCalls: readonly Served[] = [
           const shown = shownAt(node, index);
           if (shown?.snapshot.data.funding === undefined) return;
           const { view } = pendingOf(node, shown, here);
-          const closed = closedChannelOf(shown.snapshot.data, view);
-          if (isResolved(view) && (wanted[closed.closeType] === true || !wanted.includes(true))) channels.push(closed);
+          const closed = views.closedChannelOf(shown.snapshot.data, view);
+          if (views.isResolved(view) && (wanted[closed.closeType ?? 0] === true || !wanted.includes(true)))
+            channels.push(closed);
         },
       );
       return { channels: channels.toSorted((a, b) => (a.closeHeight ?? 0) - (b.closeHeight ?? 0)) };

@@ -1,12 +1,12 @@
 /** Reads the terms that all requests for an on-chain transaction share: the feerate, and the UTXOs that may be spent. */
-import { CoinSelectionStrategy, OutPointSchema, type OutPoint } from 'lightning/generated/lightning_pb.js';
+import { OutPointSchema, type OutPoint, type SendCoinsRequest } from 'lightning/generated/lightning_pb.js';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { displayHash, displayTxid, txidOf } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { choiceOf } from '../../../api/answers/refs/find-utxos.ts';
 import { WITHDRAW_TARGET_BLOCKS } from '../../../api/answers/wallet-api.ts';
 import { WalletError } from '../../../bitcoin/wallet/errors.ts';
-import { parseOutpoint } from '../../../bitcoin/wallet/records.ts';
+import { outpointText, parseOutpoint } from '../../../bitcoin/wallet/records.ts';
 import type { FundingRequest } from '../../../bitcoin/wallet/types.ts';
 import type { Node } from '../../../node/node.ts';
 import { allowOnly } from '../fields.ts';
@@ -16,11 +16,8 @@ export const FEE_FIELDS = ['targetConf', 'satPerVbyte', 'satPerByte'] as const;
 /** bitcoind estimates for at most this many blocks. */
 const MAX_TARGET_BLOCKS = 1_008;
 
-interface FeeTerms {
-  readonly targetConf: number;
-  readonly satPerVbyte: bigint;
-  readonly satPerByte: bigint;
-}
+type FeeTerms = Pick<SendCoinsRequest, (typeof FEE_FIELDS)[number]>;
+type UtxoTerms = Pick<SendCoinsRequest, 'minConfs' | 'spendUnconfirmed'>;
 
 export async function estimateFor({ options }: Node, targetBlocks: number): Promise<number> {
   if (targetBlocks < 1) throw failure('confirmation target must be greater than 0');
@@ -56,26 +53,21 @@ export function outPointOf(text: string): Omit<OutPoint, `$${string}`> {
   return { txidBytes: txidOf(txid), txidStr: txid, outputIndex };
 }
 
-interface UtxoTerms {
-  readonly minConfs: number;
-  readonly spendUnconfirmed: boolean;
-  readonly coinSelectionStrategy?: CoinSelectionStrategy;
-}
-
-export function checkUtxoTerms({ minConfs, spendUnconfirmed, coinSelectionStrategy }: UtxoTerms): void {
+export function checkUtxoTerms({ minConfs, spendUnconfirmed }: UtxoTerms): void {
   if (minConfs < 0) throw failure('minimum number of confirmations must be a non-negative number');
   if (minConfs > 0 && spendUnconfirmed) throw failure('SpendUnconfirmed set to true with MinConfs > 0');
   if (minConfs > 1) throw unsupported('min_confs', 'the wallet spends any confirmed UTXO, so expected 0 or 1');
-  if ((coinSelectionStrategy ?? 0) !== CoinSelectionStrategy.STRATEGY_USE_GLOBAL_CONFIG)
-    throw unsupported('coin_selection_strategy');
 }
 
+const unconfirmedOf = ({ wallet }: Node): string[] =>
+  wallet.listUnspent('available').flatMap((utxo) => (utxo.confirmations === 0 ? outpointText(utxo) : []));
+
 /** Runnel spends all confirmed UTXOs or all chosen ones, whereas lnd would also add the unconfirmed ones. */
-export function checkSpendingAll({ wallet }: Node, terms: UtxoTerms, utxos: readonly string[] | undefined): void {
-  const unconfirmed = wallet.listUnspent('available').filter(({ confirmations }) => confirmations === 0);
+export function checkSpendingAll(node: Node, terms: UtxoTerms, utxos: readonly string[] | undefined): void {
+  const unconfirmed = unconfirmedOf(node);
   if (utxos === undefined && terms.spendUnconfirmed && unconfirmed.length > 0)
     throw unsupported('spend_unconfirmed', 'the whole balance includes only confirmed UTXOs');
-  if (!terms.spendUnconfirmed && unconfirmed.some(({ txid, outputIndex }) => utxos?.includes(`${txid}:${outputIndex}`)))
+  if (!terms.spendUnconfirmed && unconfirmed.some((utxo) => utxos?.includes(utxo)))
     throw failure('a chosen UTXO is unconfirmed: set spend_unconfirmed, or wait for a confirmation');
 }
 
@@ -100,12 +92,7 @@ export async function dryRun(node: Node, plan: Plan): Promise<{ feeSat: Sat; inp
     const request = { outputs, feeratePerKw, reference: 'estimate', choice: choiceOf(utxos) };
     const { transaction, feeSat } = wallet.dryRun(() => wallet.fundTransaction(request));
     const inputs = transaction.ins.map(({ hash, index }) => `${displayTxid(hash)}:${index}`);
-    const unconfirmed = wallet.listUnspent('available').filter(({ confirmations }) => confirmations === 0);
-    if (
-      !plan.spendUnconfirmed &&
-      unconfirmed.some(({ txid, outputIndex }) => inputs.includes(`${txid}:${outputIndex}`))
-    )
-      throw failure(shortfall);
+    if (!plan.spendUnconfirmed && unconfirmedOf(node).some((utxo) => inputs.includes(utxo))) throw failure(shortfall);
     return { feeSat, inputs, feeratePerKw };
   } catch (error) {
     throw error instanceof WalletError && error.code === 'insufficient_funds' ? failure(shortfall) : error;

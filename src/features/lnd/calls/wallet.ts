@@ -1,13 +1,19 @@
-/** Uses the on-chain wallet, and signs messages with the node's key. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import { AddressType, Lightning, type UtxoSchema } from 'lightning/generated/lightning_pb.js';
+/** Uses the on-chain wallet, shows its history, and signs messages with the node's key. */
+import type { MessageInitShape as Init } from '@bufbuild/protobuf';
+import * as pb from 'lightning/generated/lightning_pb.js';
 import { WalletKit } from 'lightning/generated/walletkit_pb.js';
-import { hexOf } from '../../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { onchainBalance } from '../../../api/answers/overview-api.ts';
-import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
+import { readBlockTimes } from '../../../api/answers/transactions-api.ts';
+import { NeedsFullNodeError } from '../../../bitcoin/chain/errors.ts';
+import { addressOfScript, addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
+import type { Movement } from '../../../bitcoin/wallet/history.ts';
+import { STEPS_PER_SLICE } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
-import { unary, type Served } from '../method.ts';
+import { stream, unary, type Served } from '../method.ts';
 import { failure, unsupported } from '../status.ts';
+import { secondsOf } from '../values.ts';
 import {
   checkSpendingAll,
   checkUtxoTerms,
@@ -18,17 +24,82 @@ import {
   feerateOf,
   outPointOf,
 } from './wallet-terms.ts';
-import { checkAccount, transactionCalls } from './wallet-transactions.ts';
+
+type RpcTransaction = Init<typeof pb.TransactionSchema>;
+
+/** Runnel's wallet is what lnd calls the default account. */
+function checkAccount(account: string): void {
+  if (account !== '' && account !== 'default') throw failure(`account name '${account}' not found`);
+}
+
+const SCRIPT_TYPES: readonly (readonly [RegExp, pb.OutputScriptType])[] = [
+  [/^0014.{40}$/, pb.OutputScriptType.SCRIPT_TYPE_WITNESS_V0_PUBKEY_HASH],
+  [/^0020.{64}$/, pb.OutputScriptType.SCRIPT_TYPE_WITNESS_V0_SCRIPT_HASH],
+  [/^5120.{64}$/, pb.OutputScriptType.SCRIPT_TYPE_WITNESS_V1_TAPROOT],
+  [/^76a914.{40}88ac$/, pb.OutputScriptType.SCRIPT_TYPE_PUBKEY_HASH],
+  [/^a914.{40}87$/, pb.OutputScriptType.SCRIPT_TYPE_SCRIPT_HASH],
+  [/^6a/, pb.OutputScriptType.SCRIPT_TYPE_NULLDATA],
+];
+
+function transactionOf({ wallet, options }: Node, movement: Movement, blockHash: string): RpcTransaction {
+  const { txid, blockHeight, receivedSat, spentSat, feeSat = 0n, label = '' } = movement;
+  const { transaction } = wallet.parents.stored(txid);
+  const ownInputs = wallet.history.ownInputsOf(txid);
+  const outputDetails = (transaction?.outs ?? []).map(({ script, value }, index) => ({
+    outputType:
+      SCRIPT_TYPES.find(([form]) => form.test(hexOf(script)))?.[1] ?? pb.OutputScriptType.SCRIPT_TYPE_NON_STANDARD,
+    address: addressOfScript(script, bitcoinNetwork(options.chainName)) ?? '',
+    pkScript: hexOf(script),
+    outputIndex: BigInt(index),
+    amount: value,
+    isOurAddress: wallet.owns(script),
+  }));
+  const inputs = transaction?.ins.map(({ hash, index }) => `${displayTxid(hash)}:${index}`) ?? [...ownInputs];
+  return {
+    txHash: txid,
+    amount: receivedSat - spentSat,
+    numConfirmations: blockHeight === undefined ? 0 : (wallet.tipHeight() ?? blockHeight) - blockHeight + 1,
+    blockHash,
+    blockHeight: blockHeight ?? 0,
+    timeStamp: secondsOf(blockHeight === undefined ? undefined : wallet.history.blockTimeMs(blockHeight)),
+    totalFees: feeSat,
+    destAddresses: outputDetails.flatMap(({ address }) => address || []),
+    outputDetails,
+    rawTxHex: transaction?.toHex() ?? '',
+    label,
+    previousOutpoints: inputs.map((outpoint) => ({ outpoint, isOurOutput: ownInputs.has(outpoint) })),
+  };
+}
+
+async function transactionsOf(node: Node, movements: readonly Movement[]): Promise<RpcTransaction[]> {
+  const untimed = movements.flatMap(({ blockHeight, blockTimeMs }) => (blockTimeMs === undefined && blockHeight) || []);
+  await readBlockTimes(node, false, [...new Set(untimed)]);
+  const hashes = new Map<number | undefined, string>();
+  const transactions: RpcTransaction[] = [];
+  for (const movement of movements) {
+    const { blockHeight } = movement;
+    if (blockHeight !== undefined && !hashes.has(blockHeight)) hashes.set(blockHeight, await hashAt(node, blockHeight));
+    transactions.push(transactionOf(node, movement, hashes.get(blockHeight) ?? ''));
+    if (transactions.length % STEPS_PER_SLICE === 0) await new Promise<void>((resume) => node.options.schedule(resume));
+  }
+  return transactions;
+}
+
+/** A light node has no header below its checkpoint. */
+const hashAt = ({ options }: Node, height: number): Promise<string> =>
+  options.chain.blockAt(height).then(
+    ({ hash }) => hash,
+    (error: unknown) => (error instanceof NeedsFullNodeError ? '' : Promise.reject(error)),
+  );
+
+/** Returns the history, oldest first. */
+const historyOf = ({ wallet }: Node, txids?: readonly DisplayTxid[]): Movement[] =>
+  wallet.history.page({ limit: 2 ** 31, offset: 0, txids }).movements.toReversed();
 
 const scriptOf = ({ options }: Node, address: string): Uint8Array =>
   addressToScript(address, bitcoinNetwork(options.chainName));
 
-function utxosOf(
-  node: Node,
-  account: string,
-  minConfs: number,
-  maxConfs: number,
-): MessageInitShape<typeof UtxoSchema>[] {
+function utxosOf(node: Node, account: string, minConfs: number, maxConfs: number): Init<typeof pb.UtxoSchema>[] {
   checkAccount(account);
   if (minConfs < 0) throw failure('min confirmations must be >= 0');
   if (minConfs > maxConfs) throw failure('max confirmations must be >= min confirmations');
@@ -36,7 +107,7 @@ function utxosOf(
     .listUnspent('available')
     .filter(({ confirmations }) => confirmations >= minConfs && confirmations <= maxConfs)
     .map(({ txid, outputIndex, amountSat, address, confirmations }) => ({
-      addressType: AddressType.WITNESS_PUBKEY_HASH,
+      addressType: pb.AddressType.WITNESS_PUBKEY_HASH,
       address,
       amountSat,
       pkScript: hexOf(scriptOf(node, address)),
@@ -54,13 +125,58 @@ function textOf(msg: Uint8Array, purpose: 'sign' | 'verify'): string {
   }
 }
 
-export const walletCalls: readonly Served[] = [
-  ...transactionCalls,
+const ONCHAIN_READ = { permissions: ['onchain:read'], needs: ['read'] } as const;
 
-  unary(Lightning.method.walletBalance, {
+export const walletCalls: readonly Served[] = [
+  unary(pb.Lightning.method.getTransactions, {
+    rest: ['GET /v1/transactions'],
+    ...ONCHAIN_READ,
+    fields: ['startHeight', 'endHeight', 'account', 'indexOffset', 'maxTransactions'],
+    async run({ startHeight, endHeight, account, indexOffset, maxTransactions }, { node }) {
+      checkAccount(account);
+      // A negative height stands for the unconfirmed transactions. lnd also takes the two heights in reverse order.
+      const [start, end] = [startHeight < 0 ? Infinity : startHeight, endHeight <= 0 ? Infinity : endHeight];
+      const inRange = historyOf(node).filter(
+        ({ blockHeight = Infinity }) => blockHeight >= Math.min(start, end) && blockHeight <= Math.max(start, end),
+      );
+      if (start > end) inRange.reverse();
+      const page = inRange.slice(indexOffset, indexOffset + (maxTransactions || Infinity));
+      if (page.length === 0) return {};
+      return {
+        transactions: await transactionsOf(node, start > end ? page : page.toReversed()),
+        firstIndex: BigInt(indexOffset),
+        lastIndex: BigInt(indexOffset + page.length - 1),
+      };
+    },
+  }),
+
+  stream(pb.Lightning.method.subscribeTransactions, {
+    rest: ['GET /v1/transactions/subscribe'],
+    ...ONCHAIN_READ,
+    fields: ['account'],
+    async *run({ account }, { node, hangup }) {
+      checkAccount(account);
+      // A set cannot outgrow the wallet's history, however slow the client is.
+      const changed = new Set<DisplayTxid>();
+      let wake = (): void => {};
+      const stop = node.wallet.watchHistory((txid) => {
+        changed.add(txid);
+        wake();
+      });
+      hangup.listeners.add(stop).add(() => wake());
+      while (!hangup.hasHappened) {
+        const txids = [...changed];
+        changed.clear();
+        if (txids.length > 0) yield* await transactionsOf(node, historyOf(node, txids));
+        else await new Promise<void>((resolve) => (wake = resolve));
+      }
+      stop();
+    },
+  }),
+
+  unary(pb.Lightning.method.walletBalance, {
     rest: ['GET /v1/balance/blockchain'],
-    permissions: ['onchain:read'],
-    needs: ['read'],
+    ...ONCHAIN_READ,
     fields: ['account', 'minConfs'],
     async run({ account, minConfs }, { node }) {
       checkAccount(account);
@@ -80,7 +196,7 @@ export const walletCalls: readonly Served[] = [
     },
   }),
 
-  unary(Lightning.method.newAddress, {
+  unary(pb.Lightning.method.newAddress, {
     rest: ['GET /v1/newaddress'],
     permissions: ['address:write'],
     needs: 'all',
@@ -88,13 +204,13 @@ export const walletCalls: readonly Served[] = [
     async run({ type, account }, { ask }) {
       checkAccount(account);
       // A new address is also an unused one.
-      if (type !== AddressType.WITNESS_PUBKEY_HASH && type !== AddressType.UNUSED_WITNESS_PUBKEY_HASH)
+      if (type !== pb.AddressType.WITNESS_PUBKEY_HASH && type !== pb.AddressType.UNUSED_WITNESS_PUBKEY_HASH)
         throw unsupported('type', 'the wallet has only addresses of the type WITNESS_PUBKEY_HASH (p2wkh)');
       return { address: (await ask('newaddress', {})).address };
     },
   }),
 
-  unary(Lightning.method.sendCoins, {
+  unary(pb.Lightning.method.sendCoins, {
     rest: ['POST /v1/transactions'],
     permissions: ['onchain:write'],
     needs: 'all',
@@ -114,18 +230,16 @@ export const walletCalls: readonly Served[] = [
     },
   }),
 
-  unary(Lightning.method.listUnspent, {
+  unary(pb.Lightning.method.listUnspent, {
     rest: ['GET /v1/utxos'],
-    permissions: ['onchain:read'],
-    needs: ['read'],
+    ...ONCHAIN_READ,
     fields: ['minConfs', 'maxConfs', 'account'],
     run: async ({ account, minConfs, maxConfs }, { node }) => ({ utxos: utxosOf(node, account, minConfs, maxConfs) }),
   }),
 
   unary(WalletKit.method.listUnspent, {
     rest: ['POST /v2/wallet/utxos'],
-    permissions: ['onchain:read'],
-    needs: ['read'],
+    ...ONCHAIN_READ,
     fields: ['minConfs', 'maxConfs', 'account', 'unconfirmedOnly'],
     async run({ account, minConfs, maxConfs, unconfirmedOnly }, { node }) {
       if (unconfirmedOnly && (minConfs !== 0 || maxConfs !== 0))
@@ -134,10 +248,9 @@ export const walletCalls: readonly Served[] = [
     },
   }),
 
-  unary(Lightning.method.estimateFee, {
+  unary(pb.Lightning.method.estimateFee, {
     rest: ['GET /v1/transactions/fee'],
-    permissions: ['onchain:read'],
-    needs: ['read'],
+    ...ONCHAIN_READ,
     fields: ['AddrToAmount', 'targetConf', 'minConfs', 'spendUnconfirmed', 'inputs'],
     async run(request, { node }) {
       checkUtxoTerms(request);
@@ -156,8 +269,7 @@ export const walletCalls: readonly Served[] = [
 
   unary(WalletKit.method.estimateFee, {
     rest: ['GET /v2/wallet/estimatefee/{conf_target}'],
-    permissions: ['onchain:read'],
-    needs: ['read'],
+    ...ONCHAIN_READ,
     fields: ['confTarget'],
     run: async ({ confTarget }, { node }) => ({
       satPerKw: BigInt(await estimateFor(node, confTarget)),
@@ -165,7 +277,7 @@ export const walletCalls: readonly Served[] = [
     }),
   }),
 
-  unary(Lightning.method.signMessage, {
+  unary(pb.Lightning.method.signMessage, {
     rest: ['POST /v1/signmessage'],
     permissions: ['message:write'],
     needs: 'all',
@@ -173,7 +285,7 @@ export const walletCalls: readonly Served[] = [
     run: ({ msg }, { ask }) => ask('signmessage', { message: textOf(msg, 'sign') }),
   }),
 
-  unary(Lightning.method.verifyMessage, {
+  unary(pb.Lightning.method.verifyMessage, {
     rest: ['POST /v1/verifymessage'],
     permissions: ['message:read'],
     needs: ['read'],
