@@ -9,32 +9,6 @@ import { avoidFields, avoidFlags, finalCltvDelta, finalCltvFlag, steeringFields,
 
 const chancePpm = integer(0, 1_000_000);
 
-const weights = {
-  attemptCostMsat: msat.optional().meta({
-    description:
-      'Extra fee that you would pay to avoid one failed attempt (default: 10 sat, or routing.attempt_cost_msat)',
-  }),
-  attemptCostPpm: integer(0, 1_000_000_000)
-    .optional()
-    .meta({
-      description:
-        'Proportional part of the attempt cost, in millionths of the amount (default: 500, or ' +
-        'routing.attempt_cost_ppm)',
-    }),
-  timeValuePpb: integer(0, 1_000_000_000)
-    .optional()
-    .meta({
-      description:
-        'Extra fee that you would pay to shorten the timelock by one block, in billionths of the amount (default: ' +
-        '15, or routing.time_value_ppb)',
-    }),
-};
-const weightFlags = {
-  attemptCostMsat: '--attempt-cost <sat>',
-  attemptCostPpm: '--attempt-ppm <millionths>',
-  timeValuePpb: '--time-ppb <billionths>',
-};
-
 const reason = z
   .object({
     shortChannelId,
@@ -101,7 +75,6 @@ export const routesMethods = {
       why: z.boolean().optional().meta({ description: 'Show what each channel adds to the score' }),
       finalCltvDelta: finalCltvDelta(42),
       ...steeringFields,
-      ...weights,
     }),
     output: z.object({
       weights: z.object({
@@ -123,7 +96,6 @@ export const routesMethods = {
         maxParts: '--parts <number>',
         ...finalCltvFlag,
         ...steeringFlags,
-        ...weightFlags,
       },
       example: `runnel route ${BOB} 1000 --count 3 --why`,
     },

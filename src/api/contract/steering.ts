@@ -1,6 +1,6 @@
 /** The fields by which a payer constrains a route. */
 import { z } from 'zod';
-import { channelRef, integer, nodeRef } from '../fields.ts';
+import { channelRef, integer, msat, nodeRef } from '../fields.ts';
 
 const MAX_ITEMS = 1_000;
 
@@ -18,15 +18,40 @@ export const avoidFields = {
 };
 export const avoidFlags = { avoidNodes: '--avoid-node <nodes>', avoidChannels: '--avoid-channel <channels>' };
 
+const weights = {
+  attemptCostMsat: msat.optional().meta({
+    description:
+      'Extra fee that you would pay to avoid one failed attempt (default: 10 sat, or routing.attempt_cost_msat)',
+  }),
+  attemptCostPpm: integer(0, 1_000_000_000)
+    .optional()
+    .meta({
+      description:
+        'Proportional part of the attempt cost, in millionths of the amount (default: 500, or ' +
+        'routing.attempt_cost_ppm)',
+    }),
+  timeValuePpb: integer(0, 1_000_000_000)
+    .optional()
+    .meta({
+      description:
+        'Extra fee that you would pay to shorten the timelock by one block, in billionths of the amount (default: ' +
+        '15, or routing.time_value_ppb)',
+    }),
+};
+
 export const steeringFields = {
   firstChannels: listOf(channelRef, 'Our channels over which the payment may leave (default: all)'),
   lastHop: nodeRef.optional().meta({ description: 'Node that must come right before the payee' }),
   ...avoidFields,
+  ...weights,
 };
 export const steeringFlags = {
   firstChannels: '--first-channel <channels>',
   lastHop: '--last-hop <node>',
   ...avoidFlags,
+  attemptCostMsat: '--attempt-cost <sat>',
+  attemptCostPpm: '--attempt-ppm <millionths>',
+  timeValuePpb: '--time-ppb <billionths>',
 };
 
 export const circular = z.boolean().optional().meta({

@@ -3,14 +3,14 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import type { FindRouteRequest } from '../../../lightning/payments/sending/payment-request.ts';
 import type { NoRoute } from '../../../lightning/routing/no-route.ts';
 import type { RouteRequest } from '../../../lightning/routing/route-request.ts';
-import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
+import type { Weights } from '../../../lightning/routing/weights.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findNode } from '../refs/find-node.ts';
 import { keyFor, once } from './payment-keys.ts';
 import { begunView, defined, routeView } from './payment-views.ts';
-import { ownChannelId, withSteering } from './steering.ts';
+import { ownChannelId, weightsOf, withSteering } from './steering.ts';
 
 type Methods = Pick<NodeApi, 'route' | 'rebalance'>;
 type Shown = Output<'route'>['routes'][number];
@@ -19,13 +19,8 @@ type Shown = Output<'route'>['routes'][number];
 export function routesApi(node: ApiNode): Methods {
   const { payments, router } = node;
   return {
-    route: async ({ count = 1, maxParts = 1, why, attemptCostMsat, attemptCostPpm, timeValuePpb, ...question }) => {
-      const standard = node.options.weights ?? DEFAULT_WEIGHTS;
-      const weights: Weights = {
-        attemptCostMsat: attemptCostMsat === undefined ? standard.attemptCostMsat : Number(attemptCostMsat),
-        attemptCostPpm: attemptCostPpm ?? standard.attemptCostPpm,
-        timeValuePpb: timeValuePpb ?? standard.timeValuePpb,
-      };
+    route: async ({ count = 1, maxParts = 1, why, ...question }) => {
+      const weights = weightsOf(node, question);
       const request = payments.routeRequestFor({
         ...(defined(withSteering(node, question)) as FindRouteRequest),
         nodeId: findNode(node, question.nodeId),

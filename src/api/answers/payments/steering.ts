@@ -6,23 +6,47 @@ import { scidIn } from '../../../common/input/short-channel-id.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { routeInvalid } from '../../../lightning/payments/sending/given-routes.ts';
 import type { Steering, ViaHop } from '../../../lightning/routing/route-request.ts';
+import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
 import type { Input } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findLiveChannel } from '../refs/find-channel.ts';
 import { findNode, findPayee } from '../refs/find-node.ts';
 
-type Fields = Pick<Input<'pay'>, 'firstChannels' | 'lastHop' | 'avoidNodes' | 'avoidChannels'>;
+type WeightFields = Pick<Input<'pay'>, keyof Weights>;
+type Fields = Pick<Input<'pay'>, 'firstChannels' | 'lastHop' | 'avoidNodes' | 'avoidChannels'> & WeightFields;
 
 /** Looking up an alias or an id prefix reads the whole graph, so a list may have only so many of them. */
 const MAX_NAMES = 20;
 const NODE_ID_DIGITS = 66;
 
-/** Replaces the fields that constrain a route by `steering`. Throws `ApiError` for a name that matches nothing. */
+/** An omitted weight defaults to the node's setting. */
+export function weightsOf({ options }: ApiNode, given: WeightFields): Weights {
+  const standard = options.weights ?? DEFAULT_WEIGHTS;
+  return {
+    attemptCostMsat: Number(given.attemptCostMsat ?? standard.attemptCostMsat),
+    attemptCostPpm: given.attemptCostPpm ?? standard.attemptCostPpm,
+    timeValuePpb: given.timeValuePpb ?? standard.timeValuePpb,
+  };
+}
+
+/** Replaces the fields that choose a route by `steering` and `weights`. Throws `ApiError` for a name that matches nothing. */
 export function withSteering<Given extends Fields>(
   node: ApiNode,
-  { firstChannels, lastHop, avoidNodes, avoidChannels, ...rest }: Given,
-): Omit<Given, keyof Fields> & { readonly steering?: Steering } {
+  given: Given,
+): Omit<Given, keyof Fields> & { readonly steering?: Steering; readonly weights?: Weights } {
+  const {
+    firstChannels,
+    lastHop,
+    avoidNodes,
+    avoidChannels,
+    attemptCostMsat,
+    attemptCostPpm,
+    timeValuePpb,
+    ...others
+  } = given;
+  const isWeighed = (attemptCostMsat ?? attemptCostPpm ?? timeValuePpb) !== undefined;
+  const rest = isWeighed ? { weights: weightsOf(node, given), ...others } : others;
   if ((firstChannels ?? lastHop ?? avoidNodes ?? avoidChannels) === undefined) return rest;
   const refs = [firstChannels, avoidNodes, avoidChannels].flatMap((list) => list ?? []);
   if (refs.filter((ref) => ref.length !== NODE_ID_DIGITS && scidIn(ref) === undefined).length > MAX_NAMES)

@@ -34,7 +34,7 @@ function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
  * Scales the cost of a failed attempt by lnd's rule for `time_pref`. What the router has learned enters a route's score
  * only through that cost, so a factor of 0 finds the cheapest route, whatever has failed before.
  */
-function weightsOf(node: Node, timePref: number, hasHistory: boolean): Weights {
+export function weightsOf(node: Node, timePref: number, hasHistory: boolean): Weights {
   if (!(Math.abs(timePref) <= 1)) throw failure(`time preference ${timePref} out of range [-1, 1]`);
   const { attemptCostMsat, attemptCostPpm, timeValuePpb } = node.options.weights ?? DEFAULT_WEIGHTS;
   const scaled = (cost: number): number =>

@@ -14,12 +14,13 @@ import type { Call } from '../method.ts';
 import { recordsOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
 import { amountOf, hashOf, hexIfSet, shortChannelIdOf } from '../values.ts';
+import { weightsOf } from './graph-routes.ts';
 
 export const ORDER_FIELDS = [
   ...(['paymentRequest', 'dest', 'paymentHash', 'paymentAddr', 'amt', 'amtMsat', 'amp', 'allowSelfPayment'] as const),
   ...(['finalCltvDelta', 'routeHints', 'destCustomRecords', 'destFeatures'] as const),
   ...(['feeLimitSat', 'feeLimitMsat', 'cltvLimit', 'timeoutSeconds', 'maxParts', 'maxShardSizeMsat'] as const),
-  ...(['outgoingChanIds', 'lastHopPubkey'] as const),
+  ...(['outgoingChanIds', 'lastHopPubkey', 'timePref'] as const),
 ];
 type Request = Pick<SendPaymentRequest, (typeof ORDER_FIELDS)[number]>;
 
@@ -120,7 +121,10 @@ function termsOf(request: Request, payee: string, amountMsat: Msat, call: Call) 
   if (cltvLimit > MAX_HTLC_CLTV) throw failure(`total time lock of ${cltvLimit} exceeds max allowed ${MAX_HTLC_CLTV}`);
   if (maxShardSizeMsat !== 0n && maxShardSizeMsat < amountMsat)
     throw unsupported('max_shard_size_msat', 'the node chooses the size of each part; SendToRouteV2 sends given parts');
+  const weights = request.timePref === 0 ? undefined : weightsOf(call.node, request.timePref, true);
   return {
+    attemptCostMsat: weights?.attemptCostMsat.toString(),
+    attemptCostPpm: weights?.attemptCostPpm,
     maxFeeMsat: `${minOf(amountOf(request.feeLimitSat, request.feeLimitMsat), roomForFeeMsat(amountMsat, call))}`,
     maxCltvExpiryDelta: cltvLimit || undefined,
     timeoutSeconds: Math.min(timeoutSeconds, MAX_TIMEOUT_SECONDS) || undefined,

@@ -40,6 +40,8 @@ export interface PaymentLimits {
   /** The maximum number of HTLCs in flight at once. The default is 16, or 1 if the payee does not support MPP. */
   readonly maxParts?: number;
   readonly steering?: Steering | undefined;
+  /** The pathfinding weights. The default is the node's setting. */
+  readonly weights?: Weights;
 }
 
 /** What a payer adds to the payment, with or without an invoice. */
@@ -78,12 +80,13 @@ export interface HashRequest extends Omit<KeysendRequest, 'preimage' | 'amp'>, P
 }
 
 /** A request to find a route without paying. */
-export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta' | 'steering'> {
+export interface FindRouteRequest extends Pick<
+  PaymentLimits,
+  'maxFeeMsat' | 'maxCltvExpiryDelta' | 'steering' | 'weights'
+> {
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
   readonly finalCltvDelta?: number;
-  /** The pathfinding weights. An omitted weight defaults to the node's setting. */
-  readonly weights?: Weights;
 }
 
 /** Everything that is needed to start a payment or a probe. */
@@ -130,7 +133,11 @@ const KEYSEND_FINAL_CLTV_DELTA = 42;
 /** The invoices of lnd ask for 80 blocks, which is more than those of Core Lightning, eclair and Runnel do. */
 const HASH_FINAL_CLTV_DELTA = 80;
 
-const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV, steering }: PaymentLimits) => ({
+const limitsOf = (
+  amountMsat: Msat,
+  { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV, steering, weights }: PaymentLimits,
+) => ({
+  ...(weights && { weights }),
   ...(steering && { steering }),
   maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
   // BOLT 4, "`max_htlc_cltv` Selection": nodes reject HTLCs that expire more than `MAX_HTLC_CLTV` blocks from now.
@@ -313,7 +320,6 @@ export function routeRequestFor(request: FindRouteRequest, blockHeight: number):
     blockHeight,
     ...limitsOf(amountMsat, request),
     finalCltvDelta: request.finalCltvDelta ?? KEYSEND_FINAL_CLTV_DELTA,
-    ...('weights' in request && request.weights !== undefined && { weights: request.weights }),
   };
 }
 

@@ -8,9 +8,10 @@ import {
   PaymentFailureReason as Reason,
 } from 'lightning/generated/lightning_pb.js';
 import { Router, SendPaymentRequestSchema } from 'lightning/generated/router_pb.js';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
+import { Router as PathFinder } from '../../../../src/lightning/routing/router.ts';
 import { frame, LndClient, read } from '../../../harness/lnd-api/client.ts';
 
 const { sendPaymentV2: send, trackPaymentV2: track, trackPayments, sendToRouteV2 } = Router.method;
@@ -103,7 +104,6 @@ describe('SendPaymentV2', () => {
   });
 
   test.each([
-    ['time_pref', { timePref: 0.5 }],
     ['first_hop_custom_records', { firstHopCustomRecords: { 65537: Uint8Array.of(1) } }],
     ['max_shard_size_msat', { maxShardSizeMsat: 5_000n }],
     ['payment_addr', { paymentAddr: new Uint8Array(32) }],
@@ -115,6 +115,14 @@ describe('SendPaymentV2', () => {
       code: 5,
       message: "payment isn't initiated",
     });
+  });
+
+  test('weighs a failed attempt by time_pref, which LNbits always sends', async () => {
+    const findParts = vi.spyOn(PathFinder.prototype, 'findParts');
+    onTestFinished(() => findParts.mockRestore());
+    const { paymentRequest } = await invoiceOf('bob');
+    expect((await alice.call(send, { paymentRequest, timePref: 0.9 })).status).toBe(Status.SUCCEEDED);
+    expect(findParts.mock.lastCall?.[0].weights).toMatchObject({ attemptCostMsat: 95_263, attemptCostPpm: 4_763 });
   });
 
   test('fetches no invoice for an offer or an address', async () => {
