@@ -2,7 +2,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { HopSchema, RouteSchema, type Hop, type Route } from 'lightning/generated/lightning_pb.js';
 import type { z } from 'zod';
-import { ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
+import { inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { ownChannel } from '../../api/answers/payments/steering.ts';
@@ -15,19 +15,19 @@ import { chanIdOf, shortChannelIdOf } from './values.ts';
 
 type RouteView = Output<'payment'>['attempts'][number]['route'];
 type SendRoute = z.input<CoreContract['sendroute']['input']>;
-export type FinalRecords = Partial<
-  Pick<Extract<MessageInitShape<typeof HopSchema>, { $typeName?: never }>, FinalField>
->;
-type FinalField = 'mppRecord' | 'ampRecord' | 'customRecords';
+type HopInit = Extract<MessageInitShape<typeof HopSchema>, { $typeName?: never }>;
+export type FinalRecords = Pick<HopInit, 'mppRecord' | 'ampRecord' | 'customRecords'>;
 
 const MIN_CUSTOM_TYPE = 65_536n;
 
-/** A blinded path appears as its introduction node, whose fee covers the whole path. */
+/** Our channels have their listed ids. A blinded path appears as its introduction node, with the fee of all of it. */
 export function routeOf(node: Node, route: RouteView, final: FinalRecords = {}): MessageInitShape<typeof RouteSchema> {
   const hops = route.hops.map(({ nodeId, shortChannelId, amountMsat, feeMsat, cltvExpiry }, index) => {
     const [next, id] = [route.hops[index + 1], chanIdOf(shortChannelId)];
+    const before = nodeId === node.nodeId ? node.channels.ofPeer(route.hops[index - 1]?.nodeId ?? '') : [];
+    const own = index === 0 ? ownChannel(node, id) : before.find((channel) => inboundIdOf(channel) === id);
     return {
-      chanId: (index === 0 && listedIdOf(ownChannel(node, id)?.data)) || id,
+      chanId: listedIdOf(own?.data) || id,
       // lnd no longer looks the capacity up, and gives the amount that the channel carries.
       chanCapacity: toSatFloor(amountMsat),
       amtToForward: toSatFloor(amountMsat - feeMsat),
@@ -74,8 +74,9 @@ export function givenRouteOf(
     if (hop === last && hop.expiry !== cltvExpiry)
       throw unsupported('route.hops.expiry', `the last hop's HTLC expires at block ${cltvExpiry}, so give that`);
     const nodeId = hop.pubKey === '' ? otherEndOf(node, hop.chanId, from) : hop.pubKey.toLowerCase();
-    const own = from === node.nodeId ? ownChannel(node, hop.chanId) : undefined;
-    const shortChannelId = shortChannelIdOf((own && ownIdOf(own.data)) ?? hop.chanId);
+    const own = from === node.nodeId || nodeId === node.nodeId ? ownChannel(node, hop.chanId) : undefined;
+    const id = own && (from === node.nodeId ? ownIdOf(own.data) : inboundIdOf(own));
+    const shortChannelId = shortChannelIdOf(id ?? hop.chanId);
     const given = { nodeId, shortChannelId, amountMsat: `${amountMsat}`, cltvExpiry };
     [from, amountMsat, cltvExpiry] = [nodeId, hop.amtToForwardMsat, hop.expiry];
     return given;

@@ -159,12 +159,11 @@ export const routeCalls: readonly Served[] = [
       if (hops.length > 20) throw unsupported('hop_pubkeys', 'a route has at most 20 hops');
       if (amtMsat === 0n) throw unsupported('amt_msat', 'give an amount, since Runnel does not look for the smallest');
       if (paymentAddr.length > 0 && paymentAddr.length !== 32) throw unsupported('payment_addr', 'give 32 bytes');
-      const blocked = (index: number): Error =>
-        failure(`no matching outgoing channel available for node index ${index}`);
+      const noChannel = (at: number): Error => failure(`no matching outgoing channel available for node index ${at}`);
       const index = blockedHopOf(node, hops, amtMsat);
-      if (index !== -1) throw blocked(index);
+      if (index !== -1) throw noChannel(index);
       const leaving = outgoingChanId === 0n ? undefined : edgeOf(node, outgoingChanId);
-      if (outgoingChanId !== 0n && leaving?.own?.nodeId !== first) throw blocked(0);
+      if (outgoingChanId !== 0n && leaving?.own?.nodeId !== first) throw noChannel(0);
       const steering = steeringVia(node, [leaving ? shortChannelIdOf(outgoingChanId) : first, ...hops.slice(1)]);
       const route = search(node, {
         ...node.payments.routeRequestFor({ nodeId: payee, amountMsat: amtMsat, maxFeeMsat: MAX_MSAT }),
@@ -172,7 +171,7 @@ export const routeCalls: readonly Served[] = [
         weights: weightsOf(node, 0, false),
         steering,
       });
-      if (route === undefined) throw blocked(0);
+      if (route === undefined) throw noChannel(0);
       const final = paymentAddr.length > 0 ? { mppRecord: { paymentAddr, totalAmtMsat: amtMsat } } : {};
       return { route: foundRouteOf(node, route, final) };
     },

@@ -370,3 +370,27 @@ describe('forwarding', () => {
     expect(forwardingEvents).toMatchObject([{ chanIdOut: ids.bobCarol }]);
   });
 });
+
+test('a circle over private channels names them as they are listed, and can be sent back', async () => {
+  const hidden = { capacitySat: 500_000n, private: true };
+  const two = await startMesh({
+    channels: [
+      { from: 'alice', to: 'bob', ...hidden },
+      { from: 'bob', to: 'alice', ...hidden },
+    ],
+  });
+  try {
+    const client = new LndClient(two.alice.lnd);
+    const listed = (await client.call(Lightning.method.listChannels)).channels.map(({ chanId }) => chanId);
+    const query = { pubKey: two.alice.nodeId, amt: 1_000n, outgoingChanIds: listed.slice(0, 1) };
+    const [route] = (await client.call(queryRoutes, query)).routes;
+    expect(route?.hops.map(({ chanId }) => chanId)).toEqual(listed);
+    const { failure } = await client.call(Router.method.sendToRouteV2, { paymentHash: new Uint8Array(32), route });
+    expect(failure).toMatchObject({
+      code: Failure_FailureCode.INCORRECT_OR_UNKNOWN_PAYMENT_DETAILS,
+      failureSourceIndex: 2,
+    });
+  } finally {
+    await two.stop();
+  }
+});
