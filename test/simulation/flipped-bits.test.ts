@@ -4,6 +4,7 @@ import { beforeAll, expect, it } from 'vitest';
  * start and name the table. To save time, one trial has a flip in each table. If a trial fails, we bisect its flips.
  */
 // @module-tag long
+import { StorageError } from '../../src/common/storage/errors.ts';
 import { findingsOf } from '../../src/daemon/doctor/database-check.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { contract, methodNames, type MethodName } from '../../src/features/all/contract.ts';
@@ -28,13 +29,23 @@ async function trial(flips: readonly Flip[]): Promise<string[]> {
   const { mesh, bob } = busy;
   try {
     applyFlips(bob.database, flips);
-    const findings = findingsOf(bob.database, () => {}).map(({ message }) => message);
+    const findings = doctorsMessages(busy);
     const refusal = await refusalOf(busy);
     if (refusal === undefined) return [...(await faultsInUse(busy)), ...mesh.problems, ...missedBy(findings, busy)];
     const isNamed = refusal.includes('damaged') && flips.some(isVital);
     return isNamed ? [] : [`the start: ${refusal}`];
   } finally {
     mesh.end();
+  }
+}
+
+/** `runnel doctor --data` reports a missing migration as its only finding. */
+function doctorsMessages({ bob }: BusyMesh): string[] {
+  try {
+    return findingsOf(bob.database, () => {}).map(({ message }) => message);
+  } catch (error) {
+    if (error instanceof StorageError && error.code === 'storage_damaged') return [error.message];
+    throw error;
   }
 }
 

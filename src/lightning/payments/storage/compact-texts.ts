@@ -6,6 +6,7 @@ import type { Route, RouteHop } from '../../../../machines/payment/route.ts';
 import { bytesToWords } from '../../../../protocols/invoice/words.ts';
 import { decodeJson, encodeJson, JsonError } from '../../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { InvalidValue } from '../../../common/storage/damaged-rows.ts';
 import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
 import type { Finding } from '../../routing/liquidity/findings.ts';
 import type { PaymentSearch } from './payment-store.ts';
@@ -97,8 +98,15 @@ export function findingsText(findings: readonly Finding[] | undefined, { hops }:
   return hops.reduce((text, { nodeId }, hop) => text.replaceAll(`"${nodeId}"`, `"@${hop}"`), encodeJson(findings));
 }
 
-export const readFindings = (text: string, { hops }: Route): Finding[] =>
-  decodeJson(text.replace(/"@(\d+)"/g, (_, hop) => `"${hops[Number(hop)]?.nodeId}"`)) as Finding[];
+export function readFindings(text: string, { hops }: Route): Finding[] {
+  const findings = decodeJson(text.replace(/"@(\d+)"/g, (_, hop) => `"${hops[Number(hop)]?.nodeId}"`)) as Finding[];
+  for (const { shortChannelId = 0n, amountMsat = 0n, nodeId, fromNodeId, toNodeId } of findings) {
+    const hasNumbers = [shortChannelId, amountMsat].every((value) => typeof value === 'bigint' && value >= 0n);
+    if (!hasNumbers || ![nodeId, fromNodeId, toNodeId].every((id) => id === undefined || /^[0-9a-f]{66}$/.test(id)))
+      throw new InvalidValue('a finding of one of its parts is invalid');
+  }
+  return findings;
+}
 
 /**
  * The part of a `PaymentSearch` that we keep once the payment has completed. For the final hop's TLV records, we keep
