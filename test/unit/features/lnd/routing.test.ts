@@ -228,7 +228,7 @@ describe('routes', () => {
     await expect(find(query)).rejects.toThrow(NO_PATH);
     await find({ ...query, useMissionControl: false });
     await find({ ...query, amt: 600_000n });
-    await mesh.warp('11 minutes');
+    await mesh.wait(601_000);
     await find(query);
   });
 });
@@ -292,6 +292,7 @@ describe('forwarding', () => {
     await payOverBob(2_000_000n);
     await mesh.warp('2 days');
     await payOverBob(3_000_000n);
+    await mesh.wait(2_000);
     await payOverBob(4_000_000n);
     await mesh.warp('2 hours');
     await payOverBob(5_000_000n);
@@ -313,6 +314,8 @@ describe('forwarding', () => {
     });
     const time = page.forwardingEvents[0]!.timestamp;
     expect(await amounts({ startTime: time, indexOffset: 1 })).toEqual([4_000, 5_000]);
+    expect(await amounts({ startTime: time + 1n, indexOffset: 2 })).toEqual([]);
+    expect(await amounts({ startTime: time + 1n, indexOffset: 1 })).toEqual([5_000]);
     expect(await amounts({ endTime: time - 1n })).toEqual([1_000, 2_000]);
     expect(await bob.call(feeReport)).toMatchObject({ dayFeeSum: 4n, weekFeeSum: 6n, monthFeeSum: 6n });
   });
