@@ -310,9 +310,10 @@ export class InvoiceStore {
     );
   }
 
+  /** An HTLC whose row has a damaged payment hash arrives again after a restart, and replaces that row. */
   #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {
     this.#database.run(
-      `INSERT INTO invoice_parts (channel_index, htlc_u64, payment_hash, amount_msat, amt_to_forward_msat, cltv_expiry,
+      `INSERT OR REPLACE INTO invoice_parts (channel_index, htlc_u64, payment_hash, amount_msat, amt_to_forward_msat, cltv_expiry,
          shared_secret, accepted_ms, accepted_height, amp)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       part.channelIndex,

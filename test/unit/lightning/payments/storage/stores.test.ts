@@ -89,6 +89,10 @@ describe('the stored invoices', () => {
       invoices.save(withParts(first, second), []);
       invoices.save(withParts(second), [first!, second!]);
       expect(invoices.beingPaid()).toMatchObject([{ data: { parts: [second] }, isHidden: undefined }]);
+
+      database.run('UPDATE invoice_parts SET payment_hash = ?', hashOf(9));
+      invoices.save(withParts(second), []);
+      expect(invoices.beingPaid()).toMatchObject([{ data: { parts: [second] } }]);
     }),
   );
 
