@@ -56,8 +56,8 @@ async function* followInvoices(call: Call, addIndex: bigint, settleIndex: bigint
   const { payments } = call.node;
   const latest = (): [number, number] => [payments.lastIndex('add_index'), payments.lastIndex('settle_index')];
   const [firstAdded, firstSettled] = latest();
-  // Index 0 asks for no replay. A client that has moved here from another node may be ahead of us, and must miss nothing.
-  const start = (asked: bigint, last: number): number => (asked === 0n ? last : Math.min(Number(asked), last));
+  // Index 0 asks for no replay. A client from another node may be ahead of us: the first round sets it back.
+  const start = (asked: bigint, last: number): number => (asked === 0n ? last : Number(asked));
   let [added, settled] = [start(addIndex, firstAdded), start(settleIndex, firstSettled)];
   for await (const _ of call.changes(['invoice'])) {
     // Both limits are of one moment, so no invoice is reported as settled before it is reported as added.
