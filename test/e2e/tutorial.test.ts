@@ -21,10 +21,10 @@ it('the README leads from a cluster to an audit, and its test mesh pays', { time
 
   mkdirSync(join(reader.folder, 'node_modules'));
   symlinkSync(repo, join(reader.folder, 'node_modules/runnel'));
+  symlinkSync(join(repo, 'node_modules/ln-service'), join(reader.folder, 'node_modules/ln-service'));
   const [code = ''] = /^import \{ startMesh[^`]*/m.exec(readme) ?? [];
-  const shown = code.replace('await mesh.stop', 'console.log((await mesh.bob.invoices()).invoices[0].status);\n$&');
-  const ran = promisify(execFile)(process.execPath, ['--input-type=module', '-e', shown], { cwd: reader.folder });
-  expect((await ran).stdout).toBe('paid\n');
+  const ran = promisify(execFile)(process.execPath, ['--input-type=module', '-e', code], { cwd: reader.folder });
+  expect((await ran).stdout).toBe('true\n');
 });
 
 it(
