@@ -37,7 +37,8 @@ const runnel = (...args: string[]): string =>
   execFileSync(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args], { encoding: 'utf8' });
 
 it("writes lnd's folder, whose three macaroons have their own rights", SLOW, async () => {
-  const { socket, rest, cert } = mesh.node('alice').lnd;
+  const { socket: byName, rest, cert } = mesh.node('alice').lnd;
+  const socket = byName.replace('localhost', '127.0.0.1');
   expect(JSON.parse(readFileSync(join(dataDir, 'lnd/endpoints.json'), 'utf8'))).toEqual({ grpc: socket, rest });
   expect([socket, rest]).toEqual([
     expect.stringMatching(/^127\.0\.0\.1:\d+$/),
@@ -102,7 +103,8 @@ it("a daemon loads lnd's definitions and servers only if a port is on", () => {
     }
     return [...texts.values()].join('\n');
   }
-  const marks = (text: string): boolean[] => ['fileDesc', 'grpc-status', 'BinaryWriter'].map((mark) => text.includes(mark));
+  const marks = (text: string): boolean[] =>
+    ['fileDesc', 'grpc-status', 'BinaryWriter'].map((mark) => text.includes(mark));
   expect(marks(reachable(/^$/))).toEqual([true, true, true]);
   expect(marks(reachable(/open-lnd/))).toEqual([false, false, false]);
 });
@@ -117,7 +119,7 @@ describeInBrowser('the dashboard', () => {
       const shown = (what: string): Promise<string> => visitor.page.getByLabel(`The ${what}`).inputValue();
       const { socket, rest, macaroon, cert } = mesh.node('alice').lnd;
       expect([await shown('gRPC address'), await shown('REST URL'), await shown('Admin macaroon')]).toEqual([
-        socket,
+        socket.replace('localhost', '127.0.0.1'),
         rest,
         fileOf('admin'),
       ]);

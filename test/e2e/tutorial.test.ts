@@ -23,7 +23,9 @@ it('the README leads from a cluster to an audit, and its test mesh pays', { time
   symlinkSync(repo, join(reader.folder, 'node_modules/runnel'));
   symlinkSync(join(repo, 'node_modules/ln-service'), join(reader.folder, 'node_modules/ln-service'));
   const [code = ''] = /^import \{ startMesh[^`]*/m.exec(readme) ?? [];
-  const ran = promisify(execFile)(process.execPath, ['--input-type=module', '-e', code], { cwd: reader.folder });
+  // grpc-js would ask a DNS server for the service configuration of `localhost`.
+  const noDns = '--import=data:text/javascript,import dns from "node:dns"; dns.promises.resolveTxt = async () => [];';
+  const ran = promisify(execFile)(process.execPath, [noDns, '--input-type=module', '-e', code], { cwd: reader.folder });
   expect((await ran).stdout).toBe('true\n');
 });
 

@@ -66,7 +66,7 @@ export class LndServer implements Host {
         ...exchange,
         checkCaveat: (caveat) => checkCaveat(caveat, client.remoteAddress ?? ''),
         read: () => {
-          if (served.permissions !== undefined) this.#unproven.delete(keyOf(client));
+          if (served.permissions.length > 0) this.#unproven.delete(keyOf(client));
           return exchange.read();
         },
       });

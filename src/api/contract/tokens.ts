@@ -50,6 +50,36 @@ const exampleToken = {
   expired: false,
 } satisfies z.input<typeof token>;
 
+/** The input of a method that gives an app a token of its own. `of` has descriptions, and `terms` further fields. */
+export const appInput = <Terms extends z.ZodRawShape>(of: { name: string; can: string; what: string }, terms: Terms) =>
+  z
+    .strictObject({
+      name: tokenName.optional().meta({ description: of.name }),
+      budgetSat: sat.optional().meta({ description: 'Maximum that the app may spend in the period, fees included' }),
+      per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
+      can: z
+        .array(z.enum(['read', 'invoice', 'pay']))
+        .min(1)
+        .optional()
+        .meta({ description: of.can }),
+      ...terms,
+      expirySeconds: integer(1, 3_153_600_000)
+        .optional()
+        .meta({ description: `Time until the ${of.what} expires, such as 30d, 12h or seconds (default: never)` }),
+    })
+    .refine(
+      ({ can, budgetSat }: AppLimits) => !Array.isArray(can) || can.includes('pay') === (budgetSat !== undefined),
+      {
+        error: 'required with the `pay` permission, and not allowed without it',
+        path: ['budgetSat'],
+      },
+    )
+    .refine(({ budgetSat, per }: AppLimits) => per === undefined || budgetSat !== undefined, {
+      error: 'expected together with a budget',
+      path: ['per'],
+    });
+type AppLimits = Partial<Record<'can' | 'budgetSat' | 'per', unknown>>;
+
 export const tokensMethods = {
   createtoken: method({
     summary: 'Create a restricted token, for a program that should not have full access',

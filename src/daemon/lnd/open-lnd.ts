@@ -27,19 +27,14 @@ export function startLndService(options: ServiceOptions, { dataDir, network }: C
   const { gate, options: ofNode } = options.node;
   for (const kind of MACAROON_KINDS) {
     const path = macaroonPath(dataDir, networkOf(network), kind);
-    // A node that guards money must run, even if one of these files cannot be written.
-    const orWarn = (step: () => void): void => {
-      try {
-        step();
-      } catch (error) {
-        ofNode.logger.warn({ err: error }, `${path} was not written`);
-      }
-    };
-    orWarn(() => {
+    const write = async (): Promise<void> => {
       const macaroon = service.macaroons.of(service.macaroons.standingToken(kind));
+      if (!gate.isOpen) await gate.passed();
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-      gate.after(() => orWarn(() => writeFileDurably(path, macaroon)));
-    });
+      writeFileDurably(path, macaroon);
+    };
+    // A node that guards money must run, even if one of these files cannot be written.
+    write().catch((error: unknown) => ofNode.logger.warn({ err: error }, `${path} was not written`));
   }
   return service;
 }

@@ -1,8 +1,8 @@
 /** The settings of lnd's API, and the method that gives its clients a macaroon. */
 import { z } from 'zod';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
-import { period, token, tokenName } from '../../api/contract/tokens.ts';
-import { hex, integer, sat } from '../../api/fields.ts';
+import { appInput, token } from '../../api/contract/tokens.ts';
+import { hex } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
 import { hostOrIp, list, type Tables } from '../../api/setting-values.ts';
 
@@ -16,36 +16,19 @@ export const methods = {
     http: { method: 'POST', path: '/v1/lnd/macaroons', onlyReads: false, needsChain: false },
     notInPlayground: "serve lnd's API",
     needs: 'all',
-    input: z
-      .strictObject({
-        name: tokenName
-          .optional()
-          .meta({ description: 'Name of its token, such as `phone` (default: lnd and a number)' }),
-        budgetSat: sat.optional().meta({ description: 'Maximum that the app may spend in the period, fees included' }),
-        per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
-        can: z
-          .array(z.enum(['read', 'invoice', 'pay']))
-          .min(1)
-          .optional()
-          .meta({
-            description: 'Permissions, separated by commas (default: read, invoice, and pay if a budget is set)',
-          }),
-        expirySeconds: integer(1, 3_153_600_000)
-          .optional()
-          .meta({ description: 'Time until the macaroon expires, such as 30d, 12h or seconds (default: never)' }),
+    input: appInput(
+      {
+        what: 'macaroon',
+        name: 'Name of its token, such as `phone` (default: lnd and a number)',
+        can: 'Permissions, separated by commas (default: read, invoice, and pay if a budget is set)',
+      },
+      {
         host: hostOrIp
           .optional()
-          .meta({ description: 'Host in the link (default: the first of lnd.names, or the address of the port)' }),
+          .meta({ description: "Host in the link (default: the first of lnd.names, or the port's)" }),
         grpc: z.boolean().optional().meta({ description: 'Link to the gRPC port rather than to the REST port' }),
-      })
-      .refine(({ can, budgetSat }) => can === undefined || can.includes('pay') === (budgetSat !== undefined), {
-        error: 'required with the `pay` permission, and not allowed without it',
-        path: ['budgetSat'],
-      })
-      .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
-        error: 'expected together with a budget',
-        path: ['per'],
-      }),
+      },
+    ),
     output: token.omit({ topics: true, fullAccess: true }).extend({
       macaroon: hex.meta({ description: 'The macaroon: keep it secret' }),
       uri: z.string().meta({ description: '`lndconnect:` link with the address, the certificate and the macaroon' }),

@@ -29,78 +29,63 @@ export interface Call {
   readonly ask: Ask;
   /** Like `ask`, but does not wait for the end of the payment that the method starts. */
   readonly begin: Ask;
-  /**
-   * Subscribes at once, and yields the events until the call ends. The call fails if its client falls too far behind,
-   * so that no event is dropped silently.
-   */
+  /** Yields these events: see `queued`. */
   events<Type extends EventType>(types: readonly Type[]): AsyncIterable<Extract<NodeEvent, { type: Type }>>;
-  /**
-   * Subscribes at once, and yields once now and once after each burst of these events, optionally of one payment hash.
-   * It keeps no events, so it suits a handler that reads the present state, however slow its client is.
-   */
+  /** Yields after these events, optionally of one payment hash, for a handler that reads the state: see `bursts`. */
   changes(types: readonly EventType[], paymentHash?: string): AsyncIterable<void>;
 }
 
-export const ENTITIES = [
-  'address',
-  'info',
-  'invoices',
-  'macaroon',
-  'message',
-  'offchain',
-  'onchain',
-  'peers',
-  'signer',
-] as const;
+const FUNDS = ['address', 'invoices', 'offchain', 'onchain'] as const;
+export const ENTITIES = [...FUNDS, 'info', 'macaroon', 'message', 'peers', 'signer'] as const;
 export const ACTIONS = ['read', 'write', 'generate'] as const;
 export type Permission = `${(typeof ENTITIES)[number]}:${(typeof ACTIONS)[number]}`;
 
+type OfKind<Kind> = DescMethod & { readonly methodKind: Kind };
+type Response<Method extends DescMethod> = MessageInitShape<Method['output']>;
 export type FieldOf<Message extends DescMessage> = Exclude<keyof MessageShape<Message>, `$${string}`> & string;
 
+/** A route of lnd's REST API, such as `GET /v1/invoice/{r_hash_str}`. A POST has the request as its body. */
+type Route = `${'GET' | 'POST' | 'GET,POST' | 'DELETE'} /${string}`;
+
+/** The permissions that lnd requires of a macaroon. A call with `none` needs no macaroon. */
+type Required = Permission | readonly Permission[] | 'none';
+
 interface Spec<Field extends string = string> {
-  /** The routes of lnd's REST API, such as `GET /v1/invoice/{r_hash_str}`. A POST has the request as its body. */
-  readonly rest: readonly `${'GET' | 'POST' | 'DELETE'} /${string}`[];
-  /** The permissions that lnd requires of a macaroon. A call with `undefined` needs no macaroon. */
-  readonly permissions: readonly Permission[] | undefined;
-  /** The rights of which a restricted token needs one. */
-  readonly needs: Needs;
+  /** The rights of which a restricted token needs one. By default, `read` for a call that only reads, and else `all`. */
+  readonly needs?: Needs;
   /**
    * The fields that the handler honours. A request that sets any other is refused by that field's name. The handler
    * checks the fields of a nested message with `allowOnly`.
    */
-  readonly fields: readonly Field[];
-  /**
-   * Fields that lnd has removed, but that released clients still send, by their numbers and names. Each was one
-   * `uint64`, and its value is added to the repeated field that has replaced it.
-   */
-  readonly removed?: readonly { readonly number: number; readonly name: string; readonly replacedBy: Field }[];
+  readonly fields?: readonly Field[];
+  /** A `uint64` that lnd has removed, but that released clients still send. It joins the list that has replaced it. */
+  readonly removed?: { readonly number: number; readonly name: string; readonly replacedBy: Field };
 }
 
-type Request<Method extends DescMethod, Field extends FieldOf<Method['input']>> = Pick<
-  MessageShape<Method['input']>,
-  Field & keyof MessageShape<Method['input']>
->;
-type Response<Method extends DescMethod> = MessageInitShape<Method['output']>;
+type Handler<Method extends DescMethod, Field extends FieldOf<Method['input']>, Result> = Spec<Field> & {
+  run(request: Pick<MessageShape<Method['input']>, Field & keyof MessageShape<Method['input']>>, call: Call): Result;
+};
 
 export interface Served extends Spec {
   readonly method: DescMethod;
+  readonly route: Route;
+  readonly permissions: readonly Permission[];
+  readonly needs: Needs;
   run(request: never, call: Call): Promise<object> | AsyncIterable<object>;
 }
 
+function declare(method: DescMethod, route: Route, required: Required, handler: Spec & Pick<Served, 'run'>): Served {
+  const permissions = required === 'none' ? [] : [required].flat();
+  const needs = permissions.every((each) => each.endsWith(':read')) ? (['read'] as const) : 'all';
+  return { method, route, permissions, needs, ...handler };
+}
+
 /** Declares a call with one response. */
-export const unary = <
-  Method extends DescMethod & { methodKind: 'unary' },
-  const Field extends FieldOf<Method['input']> = never,
->(
-  method: Method,
-  spec: Spec<Field> & { run(request: Request<Method, Field>, call: Call): Promise<Response<Method>> },
-): Served => ({ method, ...spec });
+export const unary: <Method extends OfKind<'unary'>, const Field extends FieldOf<Method['input']> = never>(
+  ...call: [Method, Route, Required, Handler<Method, Field, Promise<Response<Method>>>]
+) => Served = declare;
 
 /** Declares a call with a stream of responses. The next one is asked for only when the client has room for it. */
-export const stream = <
-  Method extends DescMethod & { methodKind: 'server_streaming' },
-  const Field extends FieldOf<Method['input']> = never,
->(
-  method: Method,
-  spec: Spec<Field> & { run(request: Request<Method, Field>, call: Call): AsyncIterable<Response<Method>> },
-): Served => ({ method, ...spec });
+export const stream: <Method extends OfKind<'server_streaming'>, const Field extends FieldOf<Method['input']> = never>(
+  ...call: [Method, Route, Required, Handler<Method, Field, AsyncIterable<Response<Method>>>]
+) => Served = declare;

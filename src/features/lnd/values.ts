@@ -4,6 +4,8 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import { failure } from './status.ts';
 
+export const DEFAULT_FINAL_CLTV_DELTA = 80;
+
 /** lnd writes a short channel id as one number, which is 0 for a channel that has none. */
 export const chanIdOf = (shortChannelId: string | undefined): bigint =>
   shortChannelId === undefined ? 0n : parseScid(shortChannelId);
@@ -26,8 +28,7 @@ export function amountOf(amountSat: bigint, amountMsat: bigint): Msat {
   return amountSat === 0n ? amountMsat : toMsat(amountSat);
 }
 
-/** Reads a payment hash, and returns it in hex. */
-export function hashOf(bytes: Uint8Array): string {
-  if (bytes.length !== 32) throw failure(`invalid hash length of ${bytes.length}, want 32`);
-  return hexOf(bytes);
+export function hashIn(bytes: Uint8Array, kind = 'hash'): Uint8Array {
+  if (bytes.length === 32) return bytes;
+  throw failure(`invalid ${kind} length of ${bytes.length}, want 32`);
 }

@@ -1,8 +1,8 @@
 /** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
 import { z } from 'zod';
 import { skippedRows } from '../../api/contract/lists.ts';
-import { period, token, tokenName } from '../../api/contract/tokens.ts';
-import { hash32, integer, sat } from '../../api/fields.ts';
+import { appInput, token } from '../../api/contract/tokens.ts';
+import { hash32 } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
 import { integer as wholeNumber, list } from '../../api/setting-values.ts';
 import { pastedWord } from '../../common/input/clean.ts';
@@ -61,39 +61,21 @@ export const methods = {
     http: { method: 'POST', path: '/v1/nwc', onlyReads: false, needsChain: true },
     notInPlayground: 'reach Nostr relays',
     needs: 'all',
-    input: z
-      .strictObject({
-        name: tokenName.optional().meta({
-          description: 'Name by which to revoke the connection, such as `phone` (default: nwc and its number)',
-        }),
-        budgetSat: sat.optional().meta({ description: 'Maximum that the app may spend in the period, fees included' }),
-        per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
-        can: z
-          .array(z.enum(['read', 'invoice', 'pay']))
-          .min(1)
-          .optional()
-          .meta({
-            description:
-              'Permissions, separated by commas: read, invoice, pay (default: invoice, plus pay if a budget is set)',
-          }),
+    input: appInput(
+      {
+        what: 'connection',
+        name: 'Name by which to revoke the connection, such as `phone` (default: nwc and its number)',
+        can: 'Permissions, separated by commas: read, invoice, pay (default: invoice, plus pay if a budget is set)',
+      },
+      {
         relays: z
           .array(relayUrl)
           .min(1)
           .max(MAX_NWC_RELAYS, { error: `expected at most ${MAX_NWC_RELAYS} relays` })
           .optional()
           .meta({ description: 'Nostr relays, separated by commas (default: the setting nwc.relays)' }),
-        expirySeconds: integer(1, 3_153_600_000)
-          .optional()
-          .meta({ description: 'Time until the connection expires, such as 30d, 12h or seconds (default: never)' }),
-      })
-      .refine(({ can, budgetSat }) => can === undefined || can.includes('pay') === (budgetSat !== undefined), {
-        error: 'required with the `pay` permission, and not allowed without it',
-        path: ['budgetSat'],
-      })
-      .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
-        error: 'expected together with a budget',
-        path: ['per'],
-      }),
+      },
+    ),
     output: connection.extend({ uri: z.string().meta({ description: 'Connection URI for the app: keep it secret' }) }),
     cli: {
       args: ['name'],

@@ -15,10 +15,9 @@ const lnService = require('ln-service');
 const load = Module._load;
 Module._load = (name, ...rest) => (name === 'ln-docker-daemons' ? module.exports : load(name, ...rest));
 
-// This version of grpc-js gives an IP address as the TLS server name, which new versions of Node.js refuse. So the
-// client connects to `localhost`, and must not ask a DNS server for that name's service configuration.
+// grpc-js must not ask a DNS server for the service configuration of `localhost`.
 dns.promises.resolveTxt = async () => [];
-const byName = (socket) => socket.replace('127.0.0.1', 'localhost');
+
 
 const waiting = new Map();
 let numAsked = 0;
@@ -53,7 +52,7 @@ function printRefusal(path, { code, details }) {
 
 /** Tells the runner of each call that the file makes. */
 function connect({ socket, cert, macaroon }) {
-  const { lnd } = lnService.authenticatedLndGrpc({ socket: byName(socket), cert, macaroon });
+  const { lnd } = lnService.authenticatedLndGrpc({ socket, cert, macaroon });
   for (const client of Object.values(lnd))
     for (const [name, method] of Object.entries(Object.getPrototypeOf(client)))
       client[name] = (...args) => {

@@ -34,9 +34,14 @@ export class LndPort {
   }
 
   get access(): LndAccess {
-    const socket = `127.0.0.1:${this.#port.port}`;
+    const { port } = this.#port;
     const cert = Buffer.from(credentials().cert).toString('base64');
-    return { socket, rest: `https://${socket}`, cert, macaroon: hexOf(ownerMacaroon(this.#ownerKey)) };
+    return {
+      socket: `localhost:${port}`,
+      rest: `https://127.0.0.1:${port}`,
+      cert,
+      macaroon: hexOf(ownerMacaroon(this.#ownerKey)),
+    };
   }
 
   async acceptorFor(life: NodeLife): Promise<(socket: Socket) => void> {
@@ -46,7 +51,7 @@ export class LndPort {
 
   async createMacaroon(life: NodeLife, input: Parameters<Api['createmacaroon']>[0]): ReturnType<Api['createmacaroon']> {
     const { service, newMacaroon } = await this.#serve(life);
-    const { socket } = this.access;
+    const socket = `127.0.0.1:${this.#port.port}`;
     return newMacaroon(service, { grpc: socket, rest: socket, cert: credentials().cert }, input);
   }
 

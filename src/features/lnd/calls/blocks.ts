@@ -16,10 +16,7 @@ const epochOf = ({ height, hash }: BlockRef): { height: number; hash: Uint8Array
 });
 
 export const blockCalls: readonly Served[] = [
-  stream(ChainNotifier.method.registerBlockEpochNtfn, {
-    rest: ['POST /v2/chainnotifier/register/blocks'],
-    permissions: ['onchain:read'],
-    needs: ['read'],
+  stream(ChainNotifier.method.registerBlockEpochNtfn, 'POST /v2/chainnotifier/register/blocks', 'onchain:read', {
     fields: ['hash', 'height'],
     async *run({ hash, height }, call) {
       const { chain } = call.node.options;

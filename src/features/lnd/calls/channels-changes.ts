@@ -21,7 +21,7 @@ import { allowOnly } from '../fields.ts';
 import { stream, unary, type Call, type Served } from '../method.ts';
 import { failure, unsupported } from '../status.ts';
 import { hexIfSet } from '../values.ts';
-import { channelPointOf, pointTextOf } from './channels-views.ts';
+import { channelAt, channelPointOf } from './channels-views.ts';
 import { fullNodeId } from './peers.ts';
 import { checkSpendingAll, checkUtxoTerms, chosenOf, dryRun, FEE_FIELDS, feerateOf } from './wallet-terms.ts';
 
@@ -123,19 +123,12 @@ function closeUpdateOf(data: ChannelData, transaction: Transaction): Init<typeof
   return update;
 }
 
-const WRITE = { permissions: ['onchain:write', 'offchain:write'], needs: 'all' } as const;
-
 export const channelChangeCalls: readonly Served[] = [
-  unary(pb.Lightning.method.openChannelSync, {
-    rest: ['POST /v1/channels'],
-    ...WRITE,
+  unary(pb.Lightning.method.openChannelSync, 'POST /v1/channels', ['onchain:write', 'offchain:write'], {
     fields: OPEN_FIELDS,
     run: async (request, call) => channelPointOf(await open(request, call)),
   }),
-
-  stream(pb.Lightning.method.openChannel, {
-    rest: ['POST /v1/channels/stream'],
-    ...WRITE,
+  stream(pb.Lightning.method.openChannel, 'POST /v1/channels/stream', ['onchain:write', 'offchain:write'], {
     fields: OPEN_FIELDS,
     async *run(request, call) {
       const { funding, channelIndex, temporaryChannelId: pendingChanId } = await open(request, call);
@@ -152,53 +145,55 @@ export const channelChangeCalls: readonly Served[] = [
       }
     },
   }),
-
-  stream(pb.Lightning.method.closeChannel, {
-    rest: ['DELETE /v1/channels/{channel_point.funding_txid_str}/{channel_point.output_index}'],
-    ...WRITE,
-    fields: ['channelPoint', 'force', 'deliveryAddress', 'noWait', ...FEE_FIELDS],
-    async *run(request, call) {
-      const { node } = call;
-      const { force, noWait } = request;
-      const outpoint = outpointOf(request.channelPoint);
-      if (force && FEE_FIELDS.some((field) => Number(request[field]) !== 0))
-        throw failure('force closing a channel uses a pre-defined fee');
-      const channel = [...node.channels.all()].find(({ data }) => pointTextOf(data) === outpoint);
-      if (channel === undefined || channel.data.fundingSpend !== undefined) throw failure('channel not found');
-      const numPendingHtlcs = [...channel.htlcs.rows()].length;
-      if (!force && isBeforeClose(channel.lifecycle) && channel.value.connection !== 'online')
-        throw failure(
-          'unable to gracefully close channel while peer is offline (try force closing it instead): channel link not found',
-        );
-      if (!force && !noWait && numPendingHtlcs > 0)
-        throw failure(
-          `cannot coop close channel with active htlcs (number of active htlcs: ${numPendingHtlcs}), ` +
-            'bypass this check and initiate the coop close by setting no_wait=true',
-        );
-      const feeratePerKw = await feerateOf(node, request);
-      await call.ask('close', {
-        channel: outpoint,
-        force,
-        feeratePerKw,
-        address: request.deliveryAddress || undefined,
-      });
-      if (noWait) yield { update: { case: 'closeInstant' as const, value: { numPendingHtlcs } } };
-      let toldTxid: string | undefined;
-      for await (const shown of follow(call, channel.index)) {
-        const { data } = shown.snapshot;
-        if (lifecycleOf(shown.snapshot.value) === 'abandoned') throw failure(endOf(data));
-        const transaction = closingKindOf(shown.snapshot) && closingTransaction(subjectOf(node, shown));
-        if (transaction === undefined) continue;
-        if (transaction.getId() !== toldTxid) {
-          toldTxid = transaction.getId();
-          // A script may mine a block as soon as it has this update.
-          await awaitBroadcast(node);
-          yield { update: { case: 'closePending' as const, value: { txid: txidOf(toldTxid) } } };
+  stream(
+    pb.Lightning.method.closeChannel,
+    'DELETE /v1/channels/{channel_point.funding_txid_str}/{channel_point.output_index}',
+    ['onchain:write', 'offchain:write'],
+    {
+      fields: ['channelPoint', 'force', 'deliveryAddress', 'noWait', ...FEE_FIELDS],
+      async *run(request, call) {
+        const { node } = call;
+        const { force, noWait } = request;
+        const outpoint = outpointOf(request.channelPoint);
+        if (force && FEE_FIELDS.some((field) => Number(request[field]) !== 0))
+          throw failure('force closing a channel uses a pre-defined fee');
+        const channel = channelAt(node, outpoint);
+        if (channel === undefined || channel.data.fundingSpend !== undefined) throw failure('channel not found');
+        const numPendingHtlcs = [...channel.htlcs.rows()].length;
+        if (!force && isBeforeClose(channel.lifecycle) && channel.value.connection !== 'online')
+          throw failure(
+            'unable to gracefully close channel while peer is offline (try force closing it instead): channel link not found',
+          );
+        if (!force && !noWait && numPendingHtlcs > 0)
+          throw failure(
+            `cannot coop close channel with active htlcs (number of active htlcs: ${numPendingHtlcs}), ` +
+              'bypass this check and initiate the coop close by setting no_wait=true',
+          );
+        const feeratePerKw = await feerateOf(node, request);
+        await call.ask('close', {
+          channel: outpoint,
+          force,
+          feeratePerKw,
+          address: request.deliveryAddress || undefined,
+        });
+        if (noWait) yield { update: { case: 'closeInstant' as const, value: { numPendingHtlcs } } };
+        let toldTxid: string | undefined;
+        for await (const shown of follow(call, channel.index)) {
+          const { data } = shown.snapshot;
+          if (lifecycleOf(shown.snapshot.value) === 'abandoned') throw failure(endOf(data));
+          const transaction = closingKindOf(shown.snapshot) && closingTransaction(subjectOf(node, shown));
+          if (transaction === undefined) continue;
+          if (transaction.getId() !== toldTxid) {
+            toldTxid = transaction.getId();
+            // A script may mine a block as soon as it has this update.
+            await awaitBroadcast(node);
+            yield { update: { case: 'closePending' as const, value: { txid: txidOf(toldTxid) } } };
+          }
+          if (data.fundingSpend === undefined) continue;
+          yield { update: { case: 'chanClose' as const, value: closeUpdateOf(data, transaction) } };
+          return;
         }
-        if (data.fundingSpend === undefined) continue;
-        yield { update: { case: 'chanClose' as const, value: closeUpdateOf(data, transaction) } };
-        return;
-      }
+      },
     },
-  }),
+  ),
 ];

@@ -34,6 +34,9 @@ export const isActive = ({ lifecycle, value, isFunded }: LiveChannel): boolean =
 export const pointTextOf = ({ funding }: ChannelData): string =>
   funding === undefined ? '' : `${displayTxid(funding.txid)}:${funding.outputIndex}`;
 
+export const channelAt = ({ channels }: Node, point: string): LiveChannel | undefined =>
+  [...channels.all()].find(({ data }) => pointTextOf(data) === point);
+
 export const channelPointOf = ({ funding }: ChannelData): Init<typeof pb.ChannelPointSchema> => ({
   fundingTxid: { case: 'fundingTxidBytes', value: funding?.txid ?? new Uint8Array() },
   outputIndex: funding?.outputIndex ?? 0,

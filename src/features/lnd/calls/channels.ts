@@ -12,26 +12,17 @@ import { aliasOf, shownAt, shownLive } from '../../../api/answers/channels/shown
 import { hereOf, pendingOf } from '../../../api/answers/closing/pending-api.ts';
 import { isAllowed, rights } from '../../../api/rights.ts';
 import type { Token } from '../../../api/tokens/token.ts';
-import { inSlices, type Steps } from '../../../common/runtime/slices.ts';
 import { figuresOf } from '../../../lightning/channels/commitment-figures.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { localChannels } from '../../../lightning/channels/local-channels.ts';
 import type { Node } from '../../../node/node.ts';
+import { mapped, whileAwaited } from '../long-work.ts';
 import { stream, unary, type Served } from '../method.ts';
 import { failure } from '../status.ts';
 import { hexIfSet } from '../values.ts';
 import * as views from './channels-views.ts';
 
 const Type = pb.ChannelEventUpdate_UpdateType;
-
-/** Visits each item, and lets the node work in between. */
-function visit<Item>(node: Node, items: Iterable<Item>, each: (item: Item) => void): Promise<void> {
-  const listed = [...items];
-  function* steps(): Steps {
-    for (const item of listed) yield each(item);
-  }
-  return inSlices(steps(), node.options.schedule);
-}
 
 const amountOf = (msat: Msat): { sat: bigint; msat: Msat } => ({ sat: toSatFloor(msat), msat });
 
@@ -57,8 +48,6 @@ function pendingOpenOf(
     confirmationHeight: data.confirmation?.blockHeight ?? 0,
   };
 }
-
-const OFFCHAIN_READ = { permissions: ['offchain:read'], needs: ['read'] } as const;
 
 type Update = Init<typeof pb.ChannelEventUpdateSchema>;
 
@@ -121,71 +110,70 @@ function* updatesOf(node: Node, told: Told, isOnline: boolean): Generator<Update
     yield { type: Type.FULLY_RESOLVED_CHANNEL, channel: { case: 'fullyResolvedChannel', value } };
 }
 
-const subscribeChannelEvents: Served = stream(pb.Lightning.method.subscribeChannelEvents, {
-  rest: ['GET /v1/channels/subscribe'],
-  ...OFFCHAIN_READ,
-  fields: [],
-  async *run(_request, call) {
-    const { node } = call;
-    const events = call.events(['channel', 'output', 'block']);
-    const known = new Map<string, Told>();
-    /** The confirmation of a close may change no state, and then only a block announces it. */
-    const closing = new Set<Told>();
-    for (const channel of node.channels.all()) {
-      if (channel.lifecycle === 'opening') continue;
-      const told = toldAtStart(node, channel);
-      known.set(hexOf(channelIdOf(channel.data)), told);
-      if (channel.lifecycle !== 'normal') closing.add(told);
-    }
-    for await (const event of events) {
-      if (event.type !== 'channel') {
-        for (const told of closing) yield* updatesOf(node, told, false);
-        continue;
+const subscribeChannelEvents: Served = stream(
+  pb.Lightning.method.subscribeChannelEvents,
+  'GET /v1/channels/subscribe',
+  'offchain:read',
+  {
+    async *run(_request, call) {
+      const { node } = call;
+      const events = call.events(['channel', 'output', 'block']);
+      const known = new Map<string, Told>();
+      /** The confirmation of a close may change no state, and then only a block announces it. */
+      const closing = new Set<Told>();
+      for (const channel of node.channels.all()) {
+        if (channel.lifecycle === 'opening') continue;
+        const told = toldAtStart(node, channel);
+        known.set(hexOf(channelIdOf(channel.data)), told);
+        if (channel.lifecycle !== 'normal') closing.add(told);
       }
-      const { channelId, nodeId, state, connection } = event;
-      const index = state === 'opening' ? undefined : node.channels.find(nodeId, bytesOf(channelId))?.index;
-      if (index !== undefined && !known.has(channelId))
-        known.set(channelId, { index, stage: 'nothing', point: '', activeAt: undefined });
-      const told = known.get(channelId);
-      if (told === undefined) continue;
-      yield* updatesOf(node, told, state === 'normal' && connection === 'online');
-      if (state === 'normal' || told.stage === 'resolved') closing.delete(told);
-      else closing.add(told);
-      if (state === 'closed' || state === 'abandoned') known.delete(channelId);
-    }
+      for await (const event of events) {
+        if (event.type !== 'channel') {
+          for (const told of closing) yield* updatesOf(node, told, false);
+          continue;
+        }
+        const { channelId, nodeId, state, connection } = event;
+        const index = state === 'opening' ? undefined : node.channels.find(nodeId, bytesOf(channelId))?.index;
+        if (index !== undefined && !known.has(channelId))
+          known.set(channelId, { index, stage: 'nothing', point: '', activeAt: undefined });
+        const told = known.get(channelId);
+        if (told === undefined) continue;
+        yield* updatesOf(node, told, state === 'normal' && connection === 'online');
+        if (state === 'normal' || told.stage === 'resolved') closing.delete(told);
+        else closing.add(told);
+        if (state === 'closed' || state === 'abandoned') known.delete(channelId);
+      }
+    },
   },
-});
+);
 
 export const channelCalls: readonly Served[] = [
   subscribeChannelEvents,
 
-  unary(pb.Lightning.method.listChannels, {
-    rest: ['GET /v1/channels'],
-    ...OFFCHAIN_READ,
+  unary(pb.Lightning.method.listChannels, 'GET /v1/channels', 'offchain:read', {
     fields: ['activeOnly', 'inactiveOnly', 'publicOnly', 'privateOnly', 'peer', 'peerAliasLookup'],
-    async run({ activeOnly, inactiveOnly, publicOnly, privateOnly, peer, peerAliasLookup }, { node }) {
+    async run({ activeOnly, inactiveOnly, publicOnly, privateOnly, peer, peerAliasLookup }, call) {
+      const { node } = call;
       if (activeOnly && inactiveOnly) throw failure('either `active_only` or `inactive_only` can be set, but not both');
       if (publicOnly && privateOnly) throw failure('either `public_only` or `private_only` can be set, but not both');
       if (peer.length > 0 && peer.length !== 33) throw failure('invalid `peer` key: expected 33 bytes');
       const nodeId = hexIfSet(peer);
       const totals = node.channelStore.totals();
-      const channels: ReturnType<typeof views.openChannelOf>[] = [];
-      await visit(node, nodeId === undefined ? node.channels.all() : node.channels.ofPeer(nodeId), (channel) => {
-        if (!views.isListedOpen(channel) || (views.isActive(channel) ? inactiveOnly : activeOnly)) return;
-        if (channel.data.announce ? privateOnly : publicOnly) return;
-        const alias = peerAliasLookup ? aliasOf(node, channel.nodeId) : undefined;
-        channels.push(views.openChannelOf(node, channel, totals.get(channel.index), alias));
-      });
-      return { channels };
+      const listed = mapped(
+        nodeId === undefined ? [...node.channels.all()] : [...node.channels.ofPeer(nodeId)],
+        (channel) => {
+          if (!views.isListedOpen(channel) || (views.isActive(channel) ? inactiveOnly : activeOnly)) return undefined;
+          if (channel.data.announce ? privateOnly : publicOnly) return undefined;
+          const alias = peerAliasLookup ? aliasOf(node, channel.nodeId) : undefined;
+          return views.openChannelOf(node, channel, totals.get(channel.index), alias);
+        },
+      );
+      return { channels: await whileAwaited(call, listed) };
     },
   }),
-
-  unary(pb.Lightning.method.channelBalance, {
-    rest: ['GET /v1/balance/channels'],
-    permissions: ['offchain:read'],
+  unary(pb.Lightning.method.channelBalance, 'GET /v1/balance/channels', 'offchain:read', {
     // LNbits and cashu mints make this call to test their connection.
     needs: rights,
-    fields: [],
     async run(_request, { node, caller }) {
       const isRestricted = caller !== undefined && !isAllowed(caller, ['read']);
       const channels = isRestricted ? [] : [...node.channels.all()];
@@ -210,17 +198,14 @@ export const channelCalls: readonly Served[] = [
       };
     },
   }),
-
-  unary(pb.Lightning.method.pendingChannels, {
-    rest: ['GET /v1/channels/pending'],
-    ...OFFCHAIN_READ,
+  unary(pb.Lightning.method.pendingChannels, 'GET /v1/channels/pending', 'offchain:read', {
     fields: ['includeRawTx'],
-    async run({ includeRawTx }, { node }) {
-      const here = hereOf(node);
+    async run({ includeRawTx }, call) {
+      const [{ node }, here] = [call, hereOf(call.node)];
       const opening: ReturnType<typeof pendingOpenOf>[] = [];
       const waiting: ReturnType<typeof views.waitingCloseOf>[] = [];
       const forced: ReturnType<typeof views.forceClosingOf>[] = [];
-      await visit(node, node.channels.all(), (channel) => {
+      const sorting = mapped([...node.channels.all()], (channel) => {
         if (channel.lifecycle === 'confirming') opening.push(pendingOpenOf(node, channel));
         if (!isPendingClose(channel.lifecycle) || views.isListedOpen(channel)) return;
         const { view } = pendingOf(node, shownLive(node, channel), here);
@@ -228,6 +213,7 @@ export const channelCalls: readonly Served[] = [
           waiting.push(views.waitingCloseOf(node, channel, view, includeRawTx));
         else if (!views.isResolved(view)) forced.push(views.forceClosingOf(node, channel, view));
       });
+      await whileAwaited(call, sorting);
       return {
         totalLimboBalance: sumOf([...waiting, ...forced].map(({ limboBalance = 0n }) => limboBalance)),
         pendingOpenChannels: opening,
@@ -236,29 +222,25 @@ export const channelCalls: readonly Served[] = [
       };
     },
   }),
-
-  unary(pb.Lightning.method.closedChannels, {
-    rest: ['GET /v1/channels/closed'],
-    ...OFFCHAIN_READ,
+  unary(pb.Lightning.method.closedChannels, 'GET /v1/channels/closed', 'offchain:read', {
     fields: ['cooperative', 'localForce', 'remoteForce', 'breach', 'fundingCanceled', 'abandoned'],
-    async run({ cooperative, localForce, remoteForce, breach, fundingCanceled, abandoned }, { node }) {
+    async run({ cooperative, localForce, remoteForce, breach, fundingCanceled, abandoned }, call) {
       // In the order of lnd's ClosureType.
       const wanted = [cooperative, localForce, remoteForce, breach, fundingCanceled, abandoned];
-      const here = hereOf(node);
+      const [{ node }, here] = [call, hereOf(call.node)];
       const spent = [...node.channels.all()].filter(({ data }) => data.fundingSpend !== undefined);
-      const channels: ReturnType<typeof views.closedChannelOf>[] = [];
-      await visit(
-        node,
+      const listed = mapped(
         new Set([...node.channelStore.indexes('ended'), ...spent.map(({ index }) => index)]),
         (index) => {
           const shown = shownAt(node, index);
-          if (shown?.snapshot.data.funding === undefined) return;
+          if (shown?.snapshot.data.funding === undefined) return undefined;
           const { view } = pendingOf(node, shown, here);
           const closed = views.closedChannelOf(shown.snapshot.data, view);
-          if (views.isResolved(view) && (wanted[closed.closeType ?? 0] === true || !wanted.includes(true)))
-            channels.push(closed);
+          const isWanted = wanted[closed.closeType ?? 0] === true || !wanted.includes(true);
+          return views.isResolved(view) && isWanted ? closed : undefined;
         },
       );
+      const channels = await whileAwaited(call, listed);
       return { channels: channels.toSorted((a, b) => (a.closeHeight ?? 0) - (b.closeHeight ?? 0)) };
     },
   }),

@@ -7,9 +7,8 @@ import { channelReader } from '../../../api/answers/payments/forwards-api.ts';
 import type { HtlcStep } from '../../../lightning/payments/switch/htlc-watch.ts';
 import type { Node } from '../../../node/node.ts';
 import { listedIdOf } from '../graph-view.ts';
-import { MAX_WAITING_EVENTS } from '../limits.ts';
 import { stream, type Served } from '../method.ts';
-import { Code, StatusError } from '../status.ts';
+import { queued } from '../serving/event-feeds.ts';
 import { nanosecondsOf } from '../values.ts';
 
 type HtlcEvent = MessageInitShape<typeof HtlcEventSchema>;
@@ -66,26 +65,11 @@ function eventOf(node: Node, step: HtlcStep): HtlcEvent {
 }
 
 export const htlcEventCalls: readonly Served[] = [
-  stream(Router.method.subscribeHtlcEvents, {
-    rest: ['GET /v2/router/htlcevents'],
-    permissions: ['offchain:read'],
-    needs: ['read'],
-    fields: [],
+  stream(Router.method.subscribeHtlcEvents, 'GET /v2/router/htlcevents', 'offchain:read', {
     async *run(_, { node, hangup }) {
-      const waiting: HtlcEvent[] = [{ event: { case: 'subscribedEvent', value: {} } }];
-      let [hasOverflowed, wake] = [false, (): void => {}];
-      if (hangup.hasHappened) return;
-      const stop = node.payments.watchHtlcs((step) => {
-        hasOverflowed ||= waiting.length >= MAX_WAITING_EVENTS;
-        if (!hasOverflowed) waiting.push(eventOf(node, step));
-        wake();
-      });
-      hangup.listeners.add(stop).add(() => wake());
-      while (!hangup.hasHappened) {
-        if (waiting.length > 0) yield* waiting.splice(0);
-        else if (!hasOverflowed) await new Promise<void>((resolve) => (wake = resolve));
-        else throw new StatusError(Code.resourceExhausted, `the client fell over ${MAX_WAITING_EVENTS} events behind`);
-      }
+      const events = queued<HtlcEvent>(hangup, (keep) => node.payments.watchHtlcs((step) => keep(eventOf(node, step))));
+      yield { event: { case: 'subscribedEvent' as const, value: {} } };
+      yield* events;
     },
   }),
 ];

@@ -12,22 +12,19 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { htlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import type { Node } from '../../../node/node.ts';
 import { isInGraph, listedIdOf } from '../graph-view.ts';
+import { whileAwaited } from '../long-work.ts';
 import { unary, type Served } from '../method.ts';
 import { Code, failure, StatusError, unsupported } from '../status.ts';
 import { nanosecondsOf, secondsOf } from '../values.ts';
 import { outpointOf } from './channels-changes.ts';
-import { pointTextOf } from './channels-views.ts';
+import { channelAt, pointTextOf } from './channels-views.ts';
 import { htlcEventCalls } from './forwarding-events.ts';
-import { whileAwaited } from './graph.ts';
 import { outPointOf } from './wallet-terms.ts';
 
 const { PENDING, NOT_FOUND, INVALID_PARAMETER } = UpdateFailure;
 const DAY_MS = 86_400_000;
 /** A response with this many forwards has about 20 MB. */
 const MAX_FORWARDS = 200_000;
-
-const channelAt = (node: Node, point: string): LiveChannel | undefined =>
-  [...node.channels.all()].find(({ data }) => pointTextOf(data) === point);
 
 const refOf = ({ data }: LiveChannel): string => hexOf(channelIdOf(data));
 
@@ -65,10 +62,7 @@ function limitProblemOf(
 }
 
 export const forwardingCalls: readonly Served[] = [
-  unary(Lightning.method.updateChannelPolicy, {
-    rest: ['POST /v1/chanpolicy'],
-    permissions: ['offchain:write'],
-    needs: 'all',
+  unary(Lightning.method.updateChannelPolicy, 'POST /v1/chanpolicy', 'offchain:write', {
     // An open channel always has a policy, so `createMissingEdge` has nothing to do.
     // oxfmt-ignore
     fields: [
@@ -115,10 +109,7 @@ export const forwardingCalls: readonly Served[] = [
       return { failedUpdates };
     },
   }),
-  unary(Router.method.updateChanStatus, {
-    rest: ['POST /v2/router/updatechanstatus'],
-    permissions: ['offchain:write'],
-    needs: 'all',
+  unary(Router.method.updateChanStatus, 'POST /v2/router/updatechanstatus', 'offchain:write', {
     fields: ['chanPoint', 'action'],
     async run({ chanPoint, action }, { node, ask }) {
       const channel = chanPoint && channelAt(node, outpointOf(chanPoint));
@@ -131,11 +122,7 @@ export const forwardingCalls: readonly Served[] = [
       return {};
     },
   }),
-  unary(Lightning.method.feeReport, {
-    rest: ['GET /v1/fees'],
-    permissions: ['offchain:read'],
-    needs: ['read'],
-    fields: [],
+  unary(Lightning.method.feeReport, 'GET /v1/fees', 'offchain:read', {
     async run(_, { node }) {
       const channelFees = [...node.channels.all()].filter(isInGraph).map(({ data, index }) => {
         const { feeBaseMsat, feeProportionalMillionths, inboundFee } = node.policies.of(index);
@@ -154,10 +141,7 @@ export const forwardingCalls: readonly Served[] = [
       return { channelFees, dayFeeSum: earnedIn(1), weekFeeSum: earnedIn(7), monthFeeSum: earnedIn(30) };
     },
   }),
-  unary(Lightning.method.forwardingHistory, {
-    rest: ['POST /v1/switch'],
-    permissions: ['offchain:read'],
-    needs: ['read'],
+  unary(Lightning.method.forwardingHistory, 'POST /v1/switch', 'offchain:read', {
     // oxfmt-ignore
     fields: [
       'startTime', 'endTime', 'indexOffset', 'numMaxEvents', 'peerAliasLookup', 'incomingChanIds', 'outgoingChanIds',

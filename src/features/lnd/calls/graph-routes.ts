@@ -19,9 +19,7 @@ import { edgeOf, edgesAt, policyFrom, vertexOf, type Edge } from '../graph-view.
 import { unary, type Served } from '../method.ts';
 import { recordsOf, routeOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, shortChannelIdOf } from '../values.ts';
-
-const DEFAULT_FINAL_CLTV_DELTA = 80;
+import { amountOf, DEFAULT_FINAL_CLTV_DELTA, shortChannelIdOf } from '../values.ts';
 
 function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
   const { case: kind, value = 0n } = feeLimit?.limit ?? {};
@@ -91,17 +89,14 @@ const blockedHopOf = (node: Node, hops: readonly NodeId[], amountMsat: Msat): nu
   });
 
 export const routeCalls: readonly Served[] = [
-  unary(Lightning.method.queryRoutes, {
-    rest: ['GET /v1/graph/routes/{pub_key}/{amt}', 'POST /v1/graph/routes/{pub_key}/{amt}'],
-    permissions: ['info:read'],
-    needs: ['read'],
+  unary(Lightning.method.queryRoutes, 'GET,POST /v1/graph/routes/{pub_key}/{amt}', 'info:read', {
     // oxfmt-ignore
     fields: [
       'pubKey', 'sourcePubKey', 'amt', 'amtMsat', 'feeLimit', 'finalCltvDelta', 'cltvLimit', 'outgoingChanIds',
       'lastHopPubkey', 'ignoredNodes', 'ignoredPairs', 'routeHints', 'destCustomRecords',
       'destFeatures', 'useMissionControl', 'timePref',
     ],
-    removed: [{ number: 14, name: 'outgoing_chan_id', replacedBy: 'outgoingChanIds' }],
+    removed: { number: 14, name: 'outgoing_chan_id', replacedBy: 'outgoingChanIds' },
     async run(query, call) {
       const { node } = call;
       if (query.sourcePubKey !== '' && vertexOf(query.sourcePubKey) !== node.nodeId)
@@ -147,10 +142,7 @@ export const routeCalls: readonly Served[] = [
       };
     },
   }),
-  unary(Router.method.buildRoute, {
-    rest: ['POST /v2/router/route'],
-    permissions: ['offchain:read'],
-    needs: ['read'],
+  unary(Router.method.buildRoute, 'POST /v2/router/route', 'offchain:read', {
     fields: ['amtMsat', 'finalCltvDelta', 'outgoingChanId', 'hopPubkeys', 'paymentAddr'],
     async run({ amtMsat, finalCltvDelta, outgoingChanId, hopPubkeys, paymentAddr }, { node }) {
       const hops = hopPubkeys.map(vertexOf);

@@ -1,34 +1,18 @@
-/** The calls that show the graph. */
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { sumOf, type NodeId } from '../../../../protocols/units.ts';
-import { inSlices, type Steps } from '../../../common/runtime/slices.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
 import * as view from '../graph-view.ts';
-import { unary, type Call, type Served } from '../method.ts';
+/** The calls that show the graph. */
+import { mapped as mappedBy, whileAwaited } from '../long-work.ts';
+import { unary, type Served } from '../method.ts';
 import { failure, notFound } from '../status.ts';
-import { pointTextOf } from './channels-views.ts';
+import { channelAt } from './channels-views.ts';
 import { routeCalls } from './graph-routes.ts';
 
-const reading = { permissions: ['info:read'], needs: ['read'] } as const;
 const ITEMS_PER_STEP = 20;
 
-/** Runs long work in slices, until it is done or its client has gone. */
-export function whileAwaited<Result>({ node, hangup }: Call, steps: Steps<Result>): Promise<Result> {
-  const stop = new AbortController();
-  hangup.listeners.add(() => stop.abort(failure('context canceled')));
-  return inSlices(steps, node.options.schedule, stop.signal);
-}
-
-function* mapped<Item, Result>(items: Iterable<Item>, map: (item: Item) => Result | undefined): Steps<Result[]> {
-  const results: Result[] = [];
-  let count = 0;
-  for (const item of items) {
-    const result = map(item);
-    if (result !== undefined) results.push(result);
-    if (++count % ITEMS_PER_STEP === 0) yield;
-  }
-  return results;
-}
+const mapped: typeof mappedBy = (items, map) => mappedBy(items, map, ITEMS_PER_STEP);
 
 function* allEdges(node: Node): Steps<{ edges: view.Edge[]; neighbours: Map<NodeId, NodeId[]> }> {
   const neighbours = new Map<NodeId, NodeId[]>([[node.nodeId, []]]);
@@ -68,14 +52,12 @@ function edgeAt(node: Node, chanPoint: string): view.Edge | undefined {
   if (txid === undefined) throw failure('outpoint should be of the form txid:index');
   const id = node.gossip.store.channelAt(txid, Number(index));
   if (id !== undefined) return view.edgeOf(node, id);
-  const own = [...node.channels.all()].find(({ data }) => pointTextOf(data) === `${txid}:${index}`);
+  const own = channelAt(node, `${txid}:${index}`);
   return own && view.isInGraph(own) ? view.ownEdge(node, own) : undefined;
 }
 
 export const graphCalls: readonly Served[] = [
-  unary(Lightning.method.describeGraph, {
-    rest: ['GET /v1/graph'],
-    ...reading,
+  unary(Lightning.method.describeGraph, 'GET /v1/graph', 'info:read', {
     fields: ['includeUnannounced'],
     async run({ includeUnannounced }, call) {
       const { node } = call;
@@ -86,9 +68,7 @@ export const graphCalls: readonly Served[] = [
       return { nodes: await whileAwaited(call, nodeSteps), edges: await whileAwaited(call, edgeSteps) };
     },
   }),
-  unary(Lightning.method.getNodeInfo, {
-    rest: ['GET /v1/graph/node/{pub_key}'],
-    ...reading,
+  unary(Lightning.method.getNodeInfo, 'GET /v1/graph/node/{pub_key}', 'info:read', {
     fields: ['pubKey', 'includeChannels'],
     async run({ pubKey, includeChannels }, call) {
       const { node } = call;
@@ -106,9 +86,7 @@ export const graphCalls: readonly Served[] = [
       };
     },
   }),
-  unary(Lightning.method.getChanInfo, {
-    rest: ['GET /v1/graph/edge/{chan_id}'],
-    ...reading,
+  unary(Lightning.method.getChanInfo, 'GET /v1/graph/edge/{chan_id}', 'info:read', {
     fields: ['chanId', 'chanPoint'],
     async run({ chanId, chanPoint }, { node }) {
       if (chanId === 0n && chanPoint === '') throw failure('specify either chan_id or chan_point');
@@ -117,10 +95,7 @@ export const graphCalls: readonly Served[] = [
       return view.lndEdgeOf(node, edge);
     },
   }),
-  unary(Lightning.method.getNetworkInfo, {
-    rest: ['GET /v1/graph/info'],
-    ...reading,
-    fields: [],
+  unary(Lightning.method.getNetworkInfo, 'GET /v1/graph/info', 'info:read', {
     async run(_, call) {
       const { edges, neighbours } = await whileAwaited(call, allEdges(call.node));
       const [hub, { length: maxOutDegree }] = [...neighbours].reduce((a, b) => (b[1].length > a[1].length ? b : a));

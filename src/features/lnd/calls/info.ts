@@ -30,12 +30,9 @@ const stateOf = async ({ up }: Call): Promise<WalletState> =>
   );
 
 export const infoCalls: readonly Served[] = [
-  unary(Lightning.method.getInfo, {
-    rest: ['GET /v1/getinfo'],
-    permissions: ['info:read'],
+  unary(Lightning.method.getInfo, 'GET /v1/getinfo', 'info:read', {
     // Every wallet app begins with this call. A token that may not read learns only what invoices and gossip tell too.
     needs: rights,
-    fields: [],
     async run(_, { node, caller }) {
       const info = await infoApi(node).getinfo({});
       const network = networkOf(info.network);
@@ -65,11 +62,8 @@ export const infoCalls: readonly Served[] = [
       };
     },
   }),
-  unary(Versioner.method.getVersion, {
-    rest: ['GET /v2/versioner/version'],
-    permissions: ['info:read'],
+  unary(Versioner.method.getVersion, 'GET /v2/versioner/version', 'info:read', {
     needs: rights,
-    fields: [],
     run: async (_, { node }) => ({
       version: API_VERSION,
       commit: commitOf(node),
@@ -80,18 +74,10 @@ export const infoCalls: readonly Served[] = [
       buildTags: BUILD_TAGS,
     }),
   }),
-  unary(State.method.getState, {
-    rest: ['GET /v1/state'],
-    permissions: undefined,
-    needs: rights,
-    fields: [],
+  unary(State.method.getState, 'GET /v1/state', 'none', {
     run: async (_, call) => ({ state: await stateOf(call) }),
   }),
-  stream(State.method.subscribeState, {
-    rest: ['GET /v1/state/subscribe'],
-    permissions: undefined,
-    needs: rights,
-    fields: [],
+  stream(State.method.subscribeState, 'GET /v1/state/subscribe', 'none', {
     async *run(_, call) {
       if ((await stateOf(call)) !== WalletState.SERVER_ACTIVE) yield { state: WalletState.RPC_ACTIVE };
       await call.up;
@@ -99,10 +85,7 @@ export const infoCalls: readonly Served[] = [
       for await (const _ of call.changes([])) yield { state: WalletState.SERVER_ACTIVE };
     },
   }),
-  unary(Lightning.method.bakeMacaroon, {
-    rest: ['POST /v1/macaroon'],
-    permissions: ['macaroon:generate'],
-    needs: 'all',
+  unary(Lightning.method.bakeMacaroon, 'POST /v1/macaroon', 'macaroon:generate', {
     fields: ['permissions', 'rootKeyId', 'allowExternalPermissions'],
     async run({ permissions, rootKeyId, allowExternalPermissions }, { macaroons }) {
       if (permissions.length === 0) throw failure(`permission list cannot be empty. ${PERMISSION_HELP}`);

@@ -2,33 +2,21 @@
 import { Invoices, LookupModifier } from 'lightning/generated/invoices_pb.js';
 import { Lightning, Invoice_InvoiceState as State } from 'lightning/generated/lightning_pb.js';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
-import { minOf } from '../../../../protocols/units.ts';
 import { ampInvoiceHash, ampReceiptHash, isAmpInvoiceSecret } from '../../../lightning/payments/receiving/amp-ids.ts';
+import { BATCH, pageOf, pause } from '../long-work.ts';
 import { stream, unary, type Call, type Served } from '../method.ts';
 import { Code, failure, notFound, StatusError, unsupported } from '../status.ts';
+import { hashIn } from '../values.ts';
 import { InvoiceViewer, stateOf, type KnownInvoice, type LndInvoice } from './invoices-view.ts';
 
 export const UNKNOWN_INVOICE = 'unable to locate invoice';
-const READ = { permissions: ['invoices:read'], needs: ['read', 'invoice'] } as const;
-
-/** A client gets further invoices by passing the last index of this page. */
-const MAX_LISTED = 50_000n;
-/** We read this many invoices at once, and then let other work run. */
-const BATCH = 100;
 
 type IndexName = 'add_index' | 'settle_index';
-
-export function hashIn(bytes: Uint8Array, kind = 'hash'): Uint8Array {
-  if (bytes.length === 32) return bytes;
-  throw failure(`invalid ${kind} length of ${bytes.length}, want 32`);
-}
 
 function found(invoice: LndInvoice | undefined): LndInvoice {
   if (invoice === undefined) throw notFound(UNKNOWN_INVOICE);
   return invoice;
 }
-
-const pause = ({ node }: Call): Promise<void> => new Promise((resolve) => node.options.schedule(resolve));
 
 /** Yields the invoices, archived ones included, with `after < index <= last`. It holds only one batch in memory. */
 async function* invoicesBetween(call: Call, name: IndexName, after: number, last: number): AsyncIterable<KnownInvoice> {
@@ -91,9 +79,8 @@ async function* followInvoice(call: Call, paymentHash: Uint8Array): AsyncIterabl
 }
 
 export const invoiceReadCalls: readonly Served[] = [
-  unary(Lightning.method.lookupInvoice, {
-    rest: ['GET /v1/invoice/{r_hash_str}'],
-    ...READ,
+  unary(Lightning.method.lookupInvoice, 'GET /v1/invoice/{r_hash_str}', 'invoices:read', {
+    needs: ['read', 'invoice'],
     fields: ['rHash', 'rHashStr'],
     async run({ rHash, rHashStr }, call) {
       if (!/^(?:[0-9a-f]{2})*$/i.test(rHashStr)) throw failure('encoding/hex: expected the payment hash in hex');
@@ -103,10 +90,8 @@ export const invoiceReadCalls: readonly Served[] = [
       return found(new InvoiceViewer(call).find(hash));
     },
   }),
-  unary(Invoices.method.lookupInvoiceV2, {
-    rest: ['GET /v2/invoices/lookup'],
-    ...READ,
-    permissions: ['invoices:write'],
+  unary(Invoices.method.lookupInvoiceV2, 'GET /v2/invoices/lookup', 'invoices:write', {
+    needs: ['read', 'invoice'],
     fields: ['invoiceRef', 'lookupModifier'],
     async run({ invoiceRef: ref, lookupModifier }, call) {
       const viewer = new InvoiceViewer(call);
@@ -128,46 +113,26 @@ export const invoiceReadCalls: readonly Served[] = [
       return lookupModifier === LookupModifier.HTLC_SET_ONLY ? set : (set.rHash && viewer.find(set.rHash)) || set;
     },
   }),
-  unary(Lightning.method.listInvoices, {
-    rest: ['GET /v1/invoices'],
-    ...READ,
+  unary(Lightning.method.listInvoices, 'GET /v1/invoices', 'invoices:read', {
+    needs: ['read', 'invoice'],
     fields: ['pendingOnly', 'indexOffset', 'numMaxInvoices', 'reversed', 'creationDateStart', 'creationDateEnd'],
-    async run({ pendingOnly, indexOffset, numMaxInvoices, reversed, ...dates }, call) {
-      const { creationDateStart: start, creationDateEnd: end } = dates;
-      if (start !== 0n && end !== 0n && start >= end)
-        throw failure(`start date(${start}) must be before end date(${end})`);
-      const safe = (value: bigint): number | undefined => Math.min(Number(value), Number.MAX_SAFE_INTEGER) || undefined;
-      const [sinceMs, untilMs] = [safe(start * 1_000n), end === 0n ? undefined : safe(end * 1_000n + 999n)];
-      const query = { isPending: pendingOnly, isReversed: reversed, sinceMs, untilMs };
+    async run(request, call) {
       const viewer = new InvoiceViewer(call);
-      const invoices: LndInvoice[] = [];
-      let offset = safe(indexOffset);
-      for (let left = Number(minOf(numMaxInvoices || 100n, MAX_LISTED)); left > 0; left -= BATCH) {
-        if (invoices.length > 0) await pause(call);
-        const page = { limit: Math.min(left, BATCH), [reversed ? 'before' : 'after']: offset, ...query };
-        const batch = call.node.payments.invoicesByIndex('add_index', page);
-        if (reversed) batch.reverse();
-        invoices.push(...batch.map((invoice) => viewer.show(invoice)));
-        if (batch.length < BATCH) break;
-        offset = batch.at(-1)?.addIndex;
-      }
-      if (reversed) invoices.reverse();
-      return {
-        invoices,
-        firstIndexOffset: invoices[0]?.addIndex ?? 0n,
-        lastIndexOffset: invoices.at(-1)?.addIndex ?? 0n,
-      };
+      const { items, ...ends } = await pageOf(call, request, request.numMaxInvoices, (page) =>
+        call.node.payments
+          .invoicesByIndex('add_index', { isPending: request.pendingOnly, ...page })
+          .map((invoice) => [invoice.addIndex, viewer.show(invoice)]),
+      );
+      return { invoices: items, ...ends };
     },
   }),
-  stream(Lightning.method.subscribeInvoices, {
-    rest: ['GET /v1/invoices/subscribe'],
-    ...READ,
+  stream(Lightning.method.subscribeInvoices, 'GET /v1/invoices/subscribe', 'invoices:read', {
+    needs: ['read', 'invoice'],
     fields: ['addIndex', 'settleIndex'],
     run: ({ addIndex, settleIndex }, call) => followInvoices(call, addIndex, settleIndex),
   }),
-  stream(Invoices.method.subscribeSingleInvoice, {
-    rest: ['GET /v2/invoices/subscribe/{r_hash}'],
-    ...READ,
+  stream(Invoices.method.subscribeSingleInvoice, 'GET /v2/invoices/subscribe/{r_hash}', 'invoices:read', {
+    needs: ['read', 'invoice'],
     fields: ['rHash'],
     run: ({ rHash }, call) => followInvoice(call, hashIn(rHash)),
   }),

@@ -17,10 +17,9 @@ import { allowOnly } from '../fields.ts';
 import { hintTextsOf, lndHintsOf } from '../hints.ts';
 import { unary, type Call, type Served } from '../method.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf } from '../values.ts';
-import { hashIn, invoiceReadCalls, UNKNOWN_INVOICE } from './invoices-reads.ts';
+import { amountOf, DEFAULT_FINAL_CLTV_DELTA, hashIn } from '../values.ts';
+import { invoiceReadCalls, UNKNOWN_INVOICE } from './invoices-reads.ts';
 
-const WRITE = { permissions: ['invoices:write'], needs: ['invoice'] } as const;
 const TERMS = [
   'memo',
   'value',
@@ -53,7 +52,7 @@ function termsOf(request: Asked, call: Call): Terms {
     expirySeconds: expiry > 0n ? Number(expiry) : (request.isAmp === true ? 30 : 1) * DAY_SECONDS,
     ...(amountMsat > 0n && { amountMsat: String(amountMsat) }),
     ...(descriptionHash.length > 0 && { descriptionHash: hexOf(descriptionHash) }),
-    ...(cltvExpiry > 0n && { finalCltvDelta: Number(cltvExpiry) }),
+    finalCltvDelta: Number(cltvExpiry) || DEFAULT_FINAL_CLTV_DELTA,
     ...(routeHints && { routeHints }),
   };
 }
@@ -109,9 +108,8 @@ function blindedPathOf({ path: { firstNode, firstPathKey, hops }, payInfo }: Pay
 
 export const invoiceCalls: readonly Served[] = [
   ...invoiceReadCalls,
-  unary(Lightning.method.addInvoice, {
-    rest: ['POST /v1/invoices'],
-    ...WRITE,
+  unary(Lightning.method.addInvoice, 'POST /v1/invoices', 'invoices:write', {
+    needs: ['invoice'],
     fields: [...TERMS, 'rPreimage', 'rHash', 'isAmp', 'isBlinded', 'blindedPathConfig'],
     async run(request, call) {
       const { rPreimage, rHash, isAmp, isBlinded } = request;
@@ -128,18 +126,16 @@ export const invoiceCalls: readonly Served[] = [
       return added(await call.ask('invoice', terms).catch(rethrow), call);
     },
   }),
-  unary(Invoices.method.addHoldInvoice, {
-    rest: ['POST /v2/invoices/hodl'],
-    ...WRITE,
+  unary(Invoices.method.addHoldInvoice, 'POST /v2/invoices/hodl', 'invoices:write', {
+    needs: ['invoice'],
     fields: [...TERMS, 'hash'],
     async run(request, call) {
       const terms = { paymentHash: hexOf(hashIn(request.hash)), ...termsOf(request, call) };
       return added(await call.ask('holdinvoice', terms).catch(rethrow), call);
     },
   }),
-  unary(Invoices.method.settleInvoice, {
-    rest: ['POST /v2/invoices/settle'],
-    ...WRITE,
+  unary(Invoices.method.settleInvoice, 'POST /v2/invoices/settle', 'invoices:write', {
+    needs: ['invoice'],
     fields: ['preimage'],
     async run({ preimage }, call) {
       const input = { paymentHash: hexOf(sha256(hashIn(preimage, 'preimage'))), preimage: hexOf(preimage) };
@@ -147,18 +143,15 @@ export const invoiceCalls: readonly Served[] = [
       return {};
     },
   }),
-  unary(Invoices.method.cancelInvoice, {
-    rest: ['POST /v2/invoices/cancel'],
-    ...WRITE,
+  unary(Invoices.method.cancelInvoice, 'POST /v2/invoices/cancel', 'invoices:write', {
+    needs: ['invoice'],
     fields: ['paymentHash'],
     async run({ paymentHash }, call) {
       await call.ask('cancelinvoice', { paymentHash: hexOf(hashIn(paymentHash)) }).catch(rethrow);
       return {};
     },
   }),
-  unary(Lightning.method.decodePayReq, {
-    rest: ['GET /v1/payreq/{pay_req}'],
-    permissions: ['offchain:read'],
+  unary(Lightning.method.decodePayReq, 'GET /v1/payreq/{pay_req}', 'offchain:read', {
     needs: ['read', 'invoice', 'pay', 'refund'],
     fields: ['payReq'],
     async run({ payReq }, { node }) {

@@ -13,7 +13,7 @@ import { hintTextsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
 import { recordsOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, hashOf, hexIfSet, shortChannelIdOf } from '../values.ts';
+import { amountOf, hashIn, hexIfSet, shortChannelIdOf } from '../values.ts';
 import { weightsOf } from './graph-routes.ts';
 
 export const ORDER_FIELDS = [
@@ -102,7 +102,7 @@ function withoutInvoice(request: Request, call: Call): Order {
   }
   if (amp)
     return { paymentHash: undefined, final: { customRecords }, begin: () => call.begin('keysend', { amp, ...input }) };
-  const paymentHash = hashOf(request.paymentHash);
+  const paymentHash = hexOf(hashIn(request.paymentHash));
   if (preimage === undefined) {
     const hash = { paymentHash, paymentSecret: hexIfSet(paymentAddr), circular: request.allowSelfPayment };
     const mpp = paymentAddr.length > 0 && { mppRecord: { paymentAddr, totalAmtMsat: amountMsat } };

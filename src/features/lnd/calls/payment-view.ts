@@ -1,15 +1,6 @@
 /** Shows a payment and its attempts as lnd does. */
-import type { MessageInitShape } from '@bufbuild/protobuf';
-import {
-  Failure_FailureCode as FailureCode,
-  HTLCAttempt_HTLCStatus as HtlcStatus,
-  Payment_PaymentStatus as Status,
-  PaymentFailureReason as Reason,
-  type ChannelUpdateSchema,
-  type FailureSchema,
-  type HTLCAttemptSchema,
-  type PaymentSchema,
-} from 'lightning/generated/lightning_pb.js';
+import type { MessageInitShape as Init } from '@bufbuild/protobuf';
+import * as pb from 'lightning/generated/lightning_pb.js';
 import type { PaymentFailure } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
@@ -23,10 +14,13 @@ import type { Node } from '../../../node/node.ts';
 import { routeOf, type FinalRecords } from '../routes.ts';
 import { nanosecondsOf, secondsOf } from '../values.ts';
 
+const [Status, HtlcStatus, Reason] = [pb.Payment_PaymentStatus, pb.HTLCAttempt_HTLCStatus, pb.PaymentFailureReason];
+const FailureCode = pb.Failure_FailureCode;
+
 const NO_PREIMAGE = '00'.repeat(32);
 const STATUS = { inFlight: Status.IN_FLIGHT, succeeded: Status.SUCCEEDED, failed: Status.FAILED } as const;
 const HTLC_STATUS = { inFlight: HtlcStatus.IN_FLIGHT, succeeded: HtlcStatus.SUCCEEDED, failed: HtlcStatus.FAILED };
-const REASONS: Readonly<Record<string, Reason>> = {
+const REASONS: Readonly<Record<string, pb.PaymentFailureReason>> = {
   timeout: Reason.FAILURE_REASON_TIMEOUT,
   canceled: Reason.FAILURE_REASON_CANCELED,
   insufficient_balance: Reason.FAILURE_REASON_INSUFFICIENT_BALANCE,
@@ -35,11 +29,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
 };
 
 /** The node forgets the payee's records when a payment ends, so only the call that has sent them gives `final`. */
-export function paymentOf(
-  node: Node,
-  payment: PaymentRecord,
-  final?: FinalRecords,
-): MessageInitShape<typeof PaymentSchema> {
+export function paymentOf(node: Node, payment: PaymentRecord, final?: FinalRecords): Init<typeof pb.PaymentSchema> {
   const { status, amountMsat, attempts, preimage, invoice = '', createdAtMs } = payment;
   const feeMsat = sumOf(attempts.map((attempt) => (attempt.status === 'succeeded' ? attempt.route.totalFeeMsat : 0n)));
   return {
@@ -62,7 +52,7 @@ export function paymentOf(
   };
 }
 
-function reasonOf({ status, failure, payee }: PaymentRecord): Reason {
+function reasonOf({ status, failure, payee }: PaymentRecord): pb.PaymentFailureReason {
   if (status !== 'failed' || failure === undefined) return Reason.FAILURE_REASON_NONE;
   return (
     REASONS[failure.code] ?? (failure.nodeId === payee ? Reason.FAILURE_REASON_ERROR : Reason.FAILURE_REASON_NO_ROUTE)
@@ -75,7 +65,7 @@ export function attemptOf(
   { attempts, paymentIndex = 0, preimage, isAmp, createdAtMs, finishedAtMs = createdAtMs }: PaymentRecord,
   number: number,
   final?: FinalRecords,
-): MessageInitShape<typeof HTLCAttemptSchema> {
+): Init<typeof pb.HTLCAttemptSchema> {
   const { status, route, failure } = attempts[number] as PaymentRecord['attempts'][number];
   return {
     attemptId: (BigInt(paymentIndex) << 16n) + BigInt(number),
@@ -89,45 +79,41 @@ export function attemptOf(
   };
 }
 
-function failureOf(route: Route, failure: PaymentFailure): MessageInitShape<typeof FailureSchema> {
-  const named = FailureCode[failure.code.toUpperCase() as keyof typeof FailureCode] as FailureCode | undefined;
-  const message = failure.wire === undefined ? {} : decodeFailure(failure.wire);
-  const { htlcMsat, incomingHtlcAmtMsat, height, cltvExpiry, disabledFlags, sha256OfOnion, channelUpdate } =
-    message as {
-      [Field in 'htlcMsat' | 'incomingHtlcAmtMsat']?: bigint;
-    } & { [Field in 'height' | 'cltvExpiry' | 'disabledFlags']?: number } & {
-      [Field in 'sha256OfOnion' | 'channelUpdate']?: Uint8Array;
-    };
-  const update = channelUpdate && updateOf(channelUpdate);
+/** The fields that some failure messages have. */
+type Details = Record<'htlcMsat' | 'incomingHtlcAmtMsat', bigint> &
+  Record<'height' | 'cltvExpiry' | 'disabledFlags', number> &
+  Record<'sha256OfOnion' | 'channelUpdate', Uint8Array>;
+
+function failureOf(route: Route, failure: PaymentFailure): Init<typeof pb.FailureSchema> {
+  const named = FailureCode[failure.code.toUpperCase() as keyof typeof FailureCode] as
+    | pb.Failure_FailureCode
+    | undefined;
+  const details = (failure.wire === undefined ? {} : decodeFailure(failure.wire)) as Partial<Details>;
+  const {
+    height = 0,
+    cltvExpiry = 0,
+    disabledFlags = 0,
+    incomingHtlcAmtMsat = 0n,
+    htlcMsat = incomingHtlcAmtMsat,
+  } = details;
   return {
     code: named ?? (failure.isLocal === true ? FailureCode.TEMPORARY_CHANNEL_FAILURE : FailureCode.UNKNOWN_FAILURE),
     // Index 0 is this node.
     failureSourceIndex: (failedHopOf(route, failure) ?? -1) + 1,
-    htlcMsat: failure.code === 'incorrect_or_unknown_payment_details' ? 0n : (htlcMsat ?? incomingHtlcAmtMsat ?? 0n),
-    height: height ?? 0,
-    cltvExpiry: cltvExpiry ?? 0,
-    flags: disabledFlags ?? 0,
-    ...(sha256OfOnion && { onionSha256: sha256OfOnion }),
-    ...(update && { channelUpdate: update }),
+    htlcMsat: failure.code === 'incorrect_or_unknown_payment_details' ? 0n : htlcMsat,
+    height,
+    cltvExpiry,
+    flags: disabledFlags,
+    onionSha256: details.sha256OfOnion ?? new Uint8Array(),
+    channelUpdate: details.channelUpdate && updateOf(details.channelUpdate),
   };
 }
 
-function updateOf(bytes: Uint8Array): MessageInitShape<typeof ChannelUpdateSchema> | undefined {
-  const read = readUpdateOfFailure(bytes);
-  if (read === undefined) return undefined;
-  const { message } = read;
-  return {
-    signature: message.signature,
-    chainHash: message.chainHash,
-    chanId: message.shortChannelId,
-    timestamp: message.timestamp,
-    messageFlags: message.messageFlags,
-    channelFlags: message.channelFlags,
-    timeLockDelta: message.cltvExpiryDelta,
-    htlcMinimumMsat: message.htlcMinimumMsat,
-    htlcMaximumMsat: message.htlcMaximumMsat,
-    baseFee: message.feeBaseMsat,
-    feeRate: message.feeProportionalMillionths,
-    extraOpaqueData: message.extension,
-  };
+/** The other fields of a `channel_update` have the same names in lnd's API. */
+function updateOf(bytes: Uint8Array): Init<typeof pb.ChannelUpdateSchema> | undefined {
+  const update = readUpdateOfFailure(bytes)?.message;
+  if (update === undefined) return undefined;
+  const { shortChannelId: chanId, cltvExpiryDelta: timeLockDelta, extension: extraOpaqueData } = update;
+  const fees = { baseFee: update.feeBaseMsat, feeRate: update.feeProportionalMillionths };
+  return { ...update, chanId, timeLockDelta, extraOpaqueData, ...fees };
 }

@@ -9,25 +9,21 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { Lightning, type PaymentSchema } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { RunnelError } from '../../../../protocols/errors.ts';
-import { bytesOf } from '../../../../protocols/hex.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
 import { isAllowed } from '../../../api/rights.ts';
-import { inSlices, type Steps } from '../../../common/runtime/slices.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
-import type { PaymentsByIndex } from '../../../lightning/payments/storage/payment-store.ts';
 import type { Node } from '../../../node/node.ts';
 import { noteFailure } from '../failed-hops.ts';
+import { BATCH, pageOf } from '../long-work.ts';
 import { stream, unary, type Call, type Served } from '../method.ts';
 import { givenRouteOf, type FinalRecords } from '../routes.ts';
 import { Code, failure, notFound, StatusError } from '../status.ts';
-import { hashOf } from '../values.ts';
+import { hashIn } from '../values.ts';
 import { ORDER_FIELDS, orderOf } from './payment-order.ts';
 import { attemptOf, paymentOf } from './payment-view.ts';
 
 type Payment = MessageInitShape<typeof PaymentSchema>;
-
-const [DEFAULT_PAGE, MAX_PAGE] = [100, 10_000];
-const READ_AT_ONCE = 20;
 
 /** The payments that a call has asked for, and that are not on disk yet, by their hashes. */
 const starting = new WeakMap<Node, Map<string, Set<Promise<unknown>>>>();
@@ -36,12 +32,10 @@ const starting = new WeakMap<Node, Map<string, Set<Promise<unknown>>>>();
 const ownOf = ({ caller }: Call): number | undefined => (isAllowed(caller, ['read']) ? undefined : caller?.id);
 
 export const paymentCalls: readonly Served[] = [
-  stream(Router.method.sendPaymentV2, {
-    rest: ['POST /v2/router/send'],
-    permissions: ['offchain:write'],
+  stream(Router.method.sendPaymentV2, 'POST /v2/router/send', 'offchain:write', {
     needs: ['pay'],
     fields: [...ORDER_FIELDS, 'noInflightUpdates', 'cancelable'],
-    removed: [{ number: 8, name: 'outgoing_chan_id', replacedBy: 'outgoingChanIds' }],
+    removed: { number: 8, name: 'outgoing_chan_id', replacedBy: 'outgoingChanIds' },
     async *run(request, call) {
       const order = orderOf(request, call);
       const { paymentHash } = await start(call.node, order.paymentHash, order.begin);
@@ -49,14 +43,12 @@ export const paymentCalls: readonly Served[] = [
       yield* follow(call, paymentHash, request.noInflightUpdates, order.final);
     },
   }),
-  unary(Router.method.sendToRouteV2, {
-    rest: ['POST /v2/router/route/send'],
-    permissions: ['offchain:write'],
+  unary(Router.method.sendToRouteV2, 'POST /v2/router/route/send', 'offchain:write', {
     needs: ['pay'],
     // After any failure, the caller may send again with the same hash, which is all that `skip_temp_err` asks for.
     fields: ['paymentHash', 'route', 'skipTempErr'],
     async run({ paymentHash: hash, route }, call) {
-      const [given, target] = [givenRouteOf(call.node, route), hashOf(hash)];
+      const [given, target] = [givenRouteOf(call.node, route), hexOf(hashIn(hash))];
       const [first, last] = [given.route.hops[0], route?.hops.at(-1)];
       const maxFeeMsat = BigInt(first?.amountMsat ?? 0) - (last?.amtToForwardMsat ?? 0n);
       const input = { target, ...given, maxFeeMsat: `${maxFeeMsat < 0n ? 0n : maxFeeMsat}` };
@@ -73,25 +65,25 @@ export const paymentCalls: readonly Served[] = [
       throw failure('the call has ended, and the payment goes on');
     },
   }),
-  stream(Router.method.trackPaymentV2, {
-    rest: ['GET /v2/router/track/{payment_hash}'],
-    permissions: ['offchain:read'],
+  stream(Router.method.trackPaymentV2, 'GET /v2/router/track/{payment_hash}', 'offchain:read', {
     needs: ['read', 'pay'],
     fields: ['paymentHash', 'noInflightUpdates'],
     async *run({ paymentHash, noInflightUpdates }, call) {
-      const hash = hashOf(paymentHash);
+      const hash = hexOf(hashIn(paymentHash));
       await Promise.allSettled(starting.get(call.node)?.get(hash) ?? []);
       yield* follow(call, hash, noInflightUpdates);
     },
   }),
-  stream(Router.method.trackPayments, {
-    rest: ['GET /v2/router/payments'],
-    permissions: ['offchain:read'],
+  stream(Router.method.trackPayments, 'GET /v2/router/payments', 'offchain:read', {
     needs: ['read', 'pay'],
     fields: ['noInflightUpdates'],
     async *run({ noInflightUpdates }, call) {
       const [events, tokenId] = [call.events(['payment']), ownOf(call)];
-      if (!noInflightUpdates) yield* await list(call.node, { status: 'inFlight', tokenId, limit: MAX_PAGE });
+      for (let after = noInflightUpdates ? undefined : 0; after !== undefined;) {
+        const batch = call.node.payments.paymentsByIndex({ status: 'inFlight', tokenId, after, limit: BATCH });
+        yield* batch.map((payment) => paymentOf(call.node, payment));
+        after = batch[BATCH - 1]?.paymentIndex;
+      }
       for await (const event of events) {
         if ((noInflightUpdates && event.status === 'inFlight') || (tokenId ?? event.tokenId) !== event.tokenId)
           continue;
@@ -101,36 +93,23 @@ export const paymentCalls: readonly Served[] = [
       }
     },
   }),
-  unary(Lightning.method.listPayments, {
-    rest: ['GET /v1/payments'],
-    permissions: ['offchain:read'],
+  unary(Lightning.method.listPayments, 'GET /v1/payments', 'offchain:read', {
     needs: ['read', 'pay'],
     fields: [
       ...(['includeIncomplete', 'indexOffset', 'maxPayments', 'reversed', 'countTotalPayments'] as const),
       ...(['creationDateStart', 'creationDateEnd', 'omitHops'] as const),
     ],
-    async run({ indexOffset, reversed, creationDateStart: start, creationDateEnd: end, ...request }, call) {
-      if (start !== 0n && end !== 0n && start >= end)
-        throw failure(`start date(${start}) must be before end date(${end})`);
-      const [offset, tokenId] = [Number(indexOffset) || undefined, ownOf(call)];
-      const bounded = (seconds: bigint): number => Math.min(Number(seconds), 1e12) * 1_000;
-      const payments = await list(call.node, {
-        tokenId,
-        status: request.includeIncomplete ? undefined : 'succeeded',
-        limit: Math.min(Number(request.maxPayments) || DEFAULT_PAGE, MAX_PAGE),
-        isReversed: reversed,
-        ...(reversed ? { before: offset } : { after: offset && Math.min(offset, Number.MAX_SAFE_INTEGER) }),
-        sinceMs: bounded(start) || undefined,
-        untilMs: end === 0n ? undefined : bounded(end) + 999,
-      });
+    async run(request, call) {
+      const [{ node }, tokenId] = [call, ownOf(call)];
+      const status = request.includeIncomplete ? undefined : 'succeeded';
+      const { items: payments, ...ends } = await pageOf(call, request, request.maxPayments, (page) =>
+        node.payments
+          .paymentsByIndex({ tokenId, status, ...page })
+          .map((each) => [each.paymentIndex, paymentOf(node, each)]),
+      );
       if (request.omitHops) for (const { route } of payments.flatMap(({ htlcs = [] }) => htlcs)) route?.hops?.splice(0);
-      const total = request.countTotalPayments ? call.node.payments.countPayments(tokenId ? { tokenId } : {}) : 0;
-      return {
-        payments,
-        firstIndexOffset: payments[0]?.paymentIndex ?? 0n,
-        lastIndexOffset: payments.at(-1)?.paymentIndex ?? 0n,
-        totalNumPayments: BigInt(total),
-      };
+      const total = request.countTotalPayments ? node.payments.countPayments(tokenId ? { tokenId } : {}) : 0;
+      return { payments, totalNumPayments: BigInt(total), ...ends };
     },
   }),
 ];
@@ -191,21 +170,4 @@ async function* follow(call: Call, hash: string, onlyEnd: boolean, final?: Final
     if (!onlyEnd && progress !== told) yield paymentOf(call.node, payment, final);
     told = progress;
   }
-}
-
-/** Reads a page in slices, since a payment takes several queries. */
-function list(node: Node, query: PaymentsByIndex): Promise<Payment[]> {
-  function* steps(): Steps<Payment[]> {
-    const payments: Payment[] = [];
-    for (let range = {}; payments.length < query.limit;) {
-      const limit = Math.min(READ_AT_ONCE, query.limit - payments.length);
-      const page = node.payments.paymentsByIndex({ ...query, ...range, limit });
-      for (const payment of query.isReversed === true ? page.toReversed() : page)
-        yield void payments.push(paymentOf(node, payment));
-      if (page.length < limit) break;
-      range = query.isReversed === true ? { before: page[0]?.paymentIndex } : { after: page.at(-1)?.paymentIndex };
-    }
-    return query.isReversed === true ? payments.reverse() : payments;
-  }
-  return inSlices(steps(), node.options.schedule, node.tasks.signal);
 }

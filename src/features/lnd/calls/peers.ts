@@ -1,10 +1,5 @@
 /** Connects to peers, disconnects from them and lists them. */
-import {
-  Lightning,
-  LightningAddressSchema,
-  Peer_SyncType,
-  PeerEvent_EventType,
-} from 'lightning/generated/lightning_pb.js';
+import * as pb from 'lightning/generated/lightning_pb.js';
 import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import { featureBits, hasFeature } from '../../../../protocols/wire/features.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
@@ -24,14 +19,11 @@ export function fullNodeId(text: string): string {
 }
 
 export const peerCalls: readonly Served[] = [
-  unary(Lightning.method.connectPeer, {
-    rest: ['POST /v1/peers'],
-    permissions: ['peers:write'],
-    needs: 'all',
+  unary(pb.Lightning.method.connectPeer, 'POST /v1/peers', 'peers:write', {
     fields: ['addr', 'perm', 'timeout'],
     async run({ addr, perm, timeout }, { node, ask }) {
       if (addr === undefined) throw failure('need: lnc pubkeyhash@hostname');
-      allowOnly(LightningAddressSchema, addr, ['pubkey', 'host'], 'addr');
+      allowOnly(pb.LightningAddressSchema, addr, ['pubkey', 'host'], 'addr');
       const nodeId = fullNodeId(addr.pubkey);
       if (nodeId === node.nodeId) throw failure('cannot make connection to self');
       const peer = node.peers.info(nodeId);
@@ -45,11 +37,7 @@ export const peerCalls: readonly Served[] = [
       return { status: `connection to ${nodeId}@${addr.host} initiated` };
     },
   }),
-
-  unary(Lightning.method.disconnectPeer, {
-    rest: ['DELETE /v1/peers/{pub_key}'],
-    permissions: ['peers:write'],
-    needs: 'all',
+  unary(pb.Lightning.method.disconnectPeer, 'DELETE /v1/peers/{pub_key}', 'peers:write', {
     fields: ['pubKey'],
     async run({ pubKey }, { node, ask }) {
       const nodeId = fullNodeId(pubKey);
@@ -58,11 +46,7 @@ export const peerCalls: readonly Served[] = [
       return { status: 'disconnect initiated' };
     },
   }),
-
-  unary(Lightning.method.listPeers, {
-    rest: ['GET /v1/peers'],
-    permissions: ['peers:read'],
-    needs: ['read'],
+  unary(pb.Lightning.method.listPeers, 'GET /v1/peers', 'peers:read', {
     // Runnel lists no errors of a peer, so there are never more than the latest.
     fields: ['latestError'],
     async run(_request, { node }) {
@@ -76,20 +60,15 @@ export const peerCalls: readonly Served[] = [
         satSent: totalSat(nodeId, 'sentMsat'),
         satRecv: totalSat(nodeId, 'receivedMsat'),
         inbound,
-        syncType: hasFeature(features, 'gossip_queries') ? Peer_SyncType.ACTIVE_SYNC : Peer_SyncType.UNKNOWN_SYNC,
+        syncType: hasFeature(features, 'gossip_queries') ? pb.Peer_SyncType.ACTIVE_SYNC : pb.Peer_SyncType.UNKNOWN_SYNC,
         features: featuresOf(featureBits(features)),
       }));
       return { peers };
     },
   }),
-
-  stream(Lightning.method.subscribePeerEvents, {
-    rest: ['GET /v1/peers/subscribe'],
-    permissions: ['peers:read'],
-    needs: ['read'],
-    fields: [],
+  stream(pb.Lightning.method.subscribePeerEvents, 'GET /v1/peers/subscribe', 'peers:read', {
     async *run(_request, call) {
-      const { PEER_ONLINE, PEER_OFFLINE } = PeerEvent_EventType;
+      const { PEER_ONLINE, PEER_OFFLINE } = pb.PeerEvent_EventType;
       for await (const { nodeId, connected } of call.events(['peer']))
         yield { pubKey: nodeId, type: connected ? PEER_ONLINE : PEER_OFFLINE };
     },

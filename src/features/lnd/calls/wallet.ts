@@ -1,4 +1,3 @@
-/** Uses the on-chain wallet, shows its history, and signs messages with the node's key. */
 import type { MessageInitShape as Init } from '@bufbuild/protobuf';
 import * as pb from 'lightning/generated/lightning_pb.js';
 import { WalletKit } from 'lightning/generated/walletkit_pb.js';
@@ -12,6 +11,8 @@ import type { Movement } from '../../../bitcoin/wallet/history.ts';
 import { STEPS_PER_SLICE } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
 import { stream, unary, type Served } from '../method.ts';
+/** Uses the on-chain wallet, shows its history, and signs messages with the node's key. */
+import { bursts } from '../serving/event-feeds.ts';
 import { failure, unsupported } from '../status.ts';
 import { secondsOf } from '../values.ts';
 import {
@@ -125,12 +126,8 @@ function textOf(msg: Uint8Array, purpose: 'sign' | 'verify'): string {
   }
 }
 
-const ONCHAIN_READ = { permissions: ['onchain:read'], needs: ['read'] } as const;
-
 export const walletCalls: readonly Served[] = [
-  unary(pb.Lightning.method.getTransactions, {
-    rest: ['GET /v1/transactions'],
-    ...ONCHAIN_READ,
+  unary(pb.Lightning.method.getTransactions, 'GET /v1/transactions', 'onchain:read', {
     fields: ['startHeight', 'endHeight', 'account', 'indexOffset', 'maxTransactions'],
     async run({ startHeight, endHeight, account, indexOffset, maxTransactions }, { node }) {
       checkAccount(account);
@@ -149,34 +146,24 @@ export const walletCalls: readonly Served[] = [
       };
     },
   }),
-
-  stream(pb.Lightning.method.subscribeTransactions, {
-    rest: ['GET /v1/transactions/subscribe'],
-    ...ONCHAIN_READ,
+  stream(pb.Lightning.method.subscribeTransactions, 'GET /v1/transactions/subscribe', 'onchain:read', {
     fields: ['account'],
     async *run({ account }, { node, hangup }) {
       checkAccount(account);
       // A set cannot outgrow the wallet's history, however slow the client is.
       const changed = new Set<DisplayTxid>();
-      let wake = (): void => {};
-      const stop = node.wallet.watchHistory((txid) => {
-        changed.add(txid);
-        wake();
-      });
-      hangup.listeners.add(stop).add(() => wake());
-      while (!hangup.hasHappened) {
+      for await (const _ of bursts<DisplayTxid>(
+        hangup,
+        (keep) => node.wallet.watchHistory(keep),
+        (txid) => changed.add(txid),
+      )) {
         const txids = [...changed];
         changed.clear();
         if (txids.length > 0) yield* await transactionsOf(node, historyOf(node, txids));
-        else await new Promise<void>((resolve) => (wake = resolve));
       }
-      stop();
     },
   }),
-
-  unary(pb.Lightning.method.walletBalance, {
-    rest: ['GET /v1/balance/blockchain'],
-    ...ONCHAIN_READ,
+  unary(pb.Lightning.method.walletBalance, 'GET /v1/balance/blockchain', 'onchain:read', {
     fields: ['account', 'minConfs'],
     async run({ account, minConfs }, { node }) {
       checkAccount(account);
@@ -195,11 +182,7 @@ export const walletCalls: readonly Served[] = [
       };
     },
   }),
-
-  unary(pb.Lightning.method.newAddress, {
-    rest: ['GET /v1/newaddress'],
-    permissions: ['address:write'],
-    needs: 'all',
+  unary(pb.Lightning.method.newAddress, 'GET /v1/newaddress', 'address:write', {
     fields: ['type', 'account'],
     async run({ type, account }, { ask }) {
       checkAccount(account);
@@ -209,11 +192,7 @@ export const walletCalls: readonly Served[] = [
       return { address: (await ask('newaddress', {})).address };
     },
   }),
-
-  unary(pb.Lightning.method.sendCoins, {
-    rest: ['POST /v1/transactions'],
-    permissions: ['onchain:write'],
-    needs: 'all',
+  unary(pb.Lightning.method.sendCoins, 'POST /v1/transactions', 'onchain:write', {
     fields: ['addr', 'amount', 'sendAll', 'label', 'minConfs', 'spendUnconfirmed', 'outpoints', ...FEE_FIELDS],
     async run(request, { node, ask }) {
       const { addr: address, amount, sendAll, label, spendUnconfirmed } = request;
@@ -229,17 +208,11 @@ export const walletCalls: readonly Served[] = [
       return { txid };
     },
   }),
-
-  unary(pb.Lightning.method.listUnspent, {
-    rest: ['GET /v1/utxos'],
-    ...ONCHAIN_READ,
+  unary(pb.Lightning.method.listUnspent, 'GET /v1/utxos', 'onchain:read', {
     fields: ['minConfs', 'maxConfs', 'account'],
     run: async ({ account, minConfs, maxConfs }, { node }) => ({ utxos: utxosOf(node, account, minConfs, maxConfs) }),
   }),
-
-  unary(WalletKit.method.listUnspent, {
-    rest: ['POST /v2/wallet/utxos'],
-    ...ONCHAIN_READ,
+  unary(WalletKit.method.listUnspent, 'POST /v2/wallet/utxos', 'onchain:read', {
     fields: ['minConfs', 'maxConfs', 'account', 'unconfirmedOnly'],
     async run({ account, minConfs, maxConfs, unconfirmedOnly }, { node }) {
       if (unconfirmedOnly && (minConfs !== 0 || maxConfs !== 0))
@@ -247,10 +220,7 @@ export const walletCalls: readonly Served[] = [
       return { utxos: utxosOf(node, account, minConfs, unconfirmedOnly ? 0 : maxConfs || Infinity) };
     },
   }),
-
-  unary(pb.Lightning.method.estimateFee, {
-    rest: ['GET /v1/transactions/fee'],
-    ...ONCHAIN_READ,
+  unary(pb.Lightning.method.estimateFee, 'GET /v1/transactions/fee', 'onchain:read', {
     fields: ['AddrToAmount', 'targetConf', 'minConfs', 'spendUnconfirmed', 'inputs'],
     async run(request, { node }) {
       checkUtxoTerms(request);
@@ -266,29 +236,18 @@ export const walletCalls: readonly Served[] = [
       return { feeSat, satPerVbyte, feerateSatPerByte: satPerVbyte, inputs: inputs.map(outPointOf) };
     },
   }),
-
-  unary(WalletKit.method.estimateFee, {
-    rest: ['GET /v2/wallet/estimatefee/{conf_target}'],
-    ...ONCHAIN_READ,
+  unary(WalletKit.method.estimateFee, 'GET /v2/wallet/estimatefee/{conf_target}', 'onchain:read', {
     fields: ['confTarget'],
     run: async ({ confTarget }, { node }) => ({
       satPerKw: BigInt(await estimateFor(node, confTarget)),
       minRelayFeeSatPerKw: BigInt(await node.options.chain.floorFeeratePerKw()),
     }),
   }),
-
-  unary(pb.Lightning.method.signMessage, {
-    rest: ['POST /v1/signmessage'],
-    permissions: ['message:write'],
-    needs: 'all',
+  unary(pb.Lightning.method.signMessage, 'POST /v1/signmessage', 'message:write', {
     fields: ['msg'],
     run: ({ msg }, { ask }) => ask('signmessage', { message: textOf(msg, 'sign') }),
   }),
-
-  unary(pb.Lightning.method.verifyMessage, {
-    rest: ['POST /v1/verifymessage'],
-    permissions: ['message:read'],
-    needs: ['read'],
+  unary(pb.Lightning.method.verifyMessage, 'POST /v1/verifymessage', 'message:read', {
     fields: ['msg', 'signature'],
     async run({ msg, signature }, { ask }) {
       const message = textOf(msg, 'verify');

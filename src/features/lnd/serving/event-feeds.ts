@@ -1,77 +1,73 @@
+/** Turns what happens in the node into streams, which hold a bounded amount however slow their clients are. */
 import type { NodeEvent, NodeEvents } from '../../../api/events.ts';
 import type { Hangup } from '../../../common/hangup.ts';
 import { MAX_WAITING_EVENTS } from '../limits.ts';
 import { Code, StatusError } from '../status.ts';
 
-type Listener = (event: NodeEvent) => void;
+/** Subscribes a listener, and returns what ends the subscription. */
+type Source<Item> = (listener: (item: Item) => void) => () => void;
+
+/** Subscribes at once, and yields once now and once after each burst of items, until the call ends. */
+export function bursts<Item>(hangup: Hangup, source: Source<Item>, keep?: (item: Item) => void): AsyncIterable<void> {
+  let [isDue, wake] = [true, (): void => {}];
+  const listener = (item: Item): void => {
+    keep?.(item);
+    isDue = true;
+    wake();
+  };
+  if (!hangup.hasHappened) hangup.listeners.add(source(listener)).add(() => wake());
+  return (async function* () {
+    while (!hangup.hasHappened) {
+      if (isDue) {
+        isDue = false;
+        yield;
+      } else await new Promise<void>((resolve) => (wake = resolve));
+    }
+  })();
+}
+
+/** Subscribes at once, and yields each item. The call fails if its client falls too far behind, rather than skip one. */
+export function queued<Item>(hangup: Hangup, source: Source<Item>): AsyncIterable<Item> {
+  const waiting: Item[] = [];
+  let hasOverflowed = false;
+  const wakes = bursts(hangup, source, (item) => {
+    hasOverflowed ||= waiting.length >= MAX_WAITING_EVENTS;
+    if (!hasOverflowed) waiting.push(item);
+  });
+  return (async function* () {
+    for await (const _ of wakes) {
+      const isLast = hasOverflowed;
+      yield* waiting.splice(0);
+      if (isLast) throw new StatusError(Code.resourceExhausted, `the client fell ${MAX_WAITING_EVENTS} events behind`);
+    }
+  })();
+}
 
 /** Passes the node's events to the open calls. An event of one payment does not visit the calls that follow others. */
 export class EventFeeds {
   /** The key is a type of event, alone or with a payment hash. */
-  readonly #listeners = new Map<string, Set<Listener>>();
+  readonly #listeners = new Map<string, Set<(event: NodeEvent) => void>>();
   readonly close: () => void;
 
   constructor(events: NodeEvents) {
     this.close = events.subscribe((event) => {
-      this.#listeners.get(event.type)?.forEach((listener) => listener(event));
-      if (!('paymentHash' in event)) return;
-      this.#listeners.get(event.type + event.paymentHash)?.forEach((listener) => listener(event));
+      const tell = (hash = ''): void => this.#listeners.get(event.type + hash)?.forEach((listener) => listener(event));
+      tell();
+      if ('paymentHash' in event) tell(event.paymentHash);
       // The payment of an AMP invoice has its own hash, and concerns those who follow the invoice too.
-      if ('ampInvoice' in event)
-        this.#listeners.get(event.type + event.ampInvoice)?.forEach((listener) => listener(event));
+      if ('ampInvoice' in event && event.ampInvoice !== undefined) tell(event.ampInvoice);
     });
   }
 
-  /** See `Call.events`. */
-  events(types: readonly string[], hangup: Hangup): AsyncIterable<NodeEvent> {
-    let waiting: NodeEvent[] = [];
-    let hasOverflowed = false;
-    const bursts = this.#bursts(types, hangup, (event) => {
-      hasOverflowed ||= waiting.length >= MAX_WAITING_EVENTS;
-      if (!hasOverflowed) waiting.push(event);
-    });
-    return (async function* () {
-      for await (const _ of bursts) {
-        const [burst, isLast] = [waiting, hasOverflowed];
-        waiting = [];
-        yield* burst;
-        if (isLast)
-          throw new StatusError(Code.resourceExhausted, `the client fell over ${MAX_WAITING_EVENTS} events behind`);
-      }
-    })();
-  }
-
-  /** See `Call.changes`. */
-  changes(types: readonly string[], paymentHash: string, hangup: Hangup): AsyncIterable<void> {
+  sourceOf(types: readonly string[], paymentHash = ''): Source<NodeEvent> {
     const keys = types.map((type) => type + paymentHash);
-    return this.#bursts(keys, hangup);
-  }
-
-  #bursts(keys: readonly string[], hangup: Hangup, keep?: Listener): AsyncIterable<void> {
-    let isDue = true;
-    let wake = (): void => {};
-    const listener: Listener = (event) => {
-      keep?.(event);
-      isDue = true;
-      wake();
-    };
-    if (!hangup.hasHappened) {
+    return (listener) => {
       for (const key of keys) this.#listeners.set(key, (this.#listeners.get(key) ?? new Set()).add(listener));
-      hangup.listeners.add(() => {
-        for (const key of keys) {
-          const listeners = this.#listeners.get(key);
-          if (listeners?.delete(listener) === true && listeners.size === 0) this.#listeners.delete(key);
-        }
-        wake();
-      });
-    }
-    return (async function* () {
-      while (!hangup.hasHappened) {
-        if (isDue) {
-          isDue = false;
-          yield;
-        } else await new Promise<void>((resolve) => (wake = resolve));
-      }
-    })();
+      return () => {
+        for (const key of keys)
+          if (this.#listeners.get(key)?.delete(listener) && this.#listeners.get(key)?.size === 0)
+            this.#listeners.delete(key);
+      };
+    };
   }
 }

@@ -27,12 +27,10 @@ const isField = (segment: string): boolean => segment.startsWith('{');
 
 /** A fixed segment comes before a field in the same place. */
 const ROUTES = calls
-  .flatMap((served) =>
-    served.rest.map((route) => {
-      const [verb, path = ''] = route.split(' ');
-      return { served, verb, segments: path.split('/') };
-    }),
-  )
+  .map((served) => {
+    const [verbs = '', path = ''] = served.route.split(' ');
+    return { served, verbs: verbs.split(','), segments: path.split('/') };
+  })
   .sort((a, b) => a.segments.filter(isField).length - b.segments.filter(isField).length);
 
 const invalid = (message: string): StatusError => new StatusError(Code.invalidArgument, message.slice(0, 500));
@@ -43,7 +41,7 @@ export function restCallOf(verb: string, path: string, query: Iterable<Parameter
     ({ segments }) =>
       segments.length === given.length && segments.every((each, place) => isField(each) || each === given[place]),
   );
-  const route = matches.find((each) => each.verb === verb);
+  const route = matches.find((each) => each.verbs.includes(verb));
   if (matches.length === 0) throw notFound(`Not Found: Runnel does not serve ${path.slice(0, 200)}`);
   if (route === undefined) throw new StatusError(Code.unimplemented, 'Method Not Allowed');
   const inPath = route.segments.flatMap((each, place): Parameter[] =>
@@ -61,18 +59,17 @@ function decodeSegment(segment: string): string {
 }
 
 export function requestOf({ served, parameters }: RestCall, body: string): Message {
-  const { input } = served.method;
+  const [{ input }, { removed }] = [served.method, served];
   try {
     const json = body.trim() === '' ? {} : parseExactly(body);
-    const lists = (served.removed ?? []).map((removed) => ({ list: fieldOf(input, removed.replacedBy), ...removed }));
     for (const [name, value] of parameters) {
-      if (lists.some((removed) => removed.name === name)) json[name] = value;
+      if (name === removed?.name) json[name] = value;
       else setField(input, json, name, value);
     }
-    for (const { name, list } of lists) {
-      const value = json[name];
-      delete json[name];
-      if (value && value !== '0') json[list.name] = [value, json[list.name] ?? []].flat();
+    if (removed !== undefined) {
+      const [value, { name: list }] = [json[removed.name], fieldOf(input, removed.replacedBy)];
+      delete json[removed.name];
+      if (value && value !== '0') json[list] = [value, json[list] ?? []].flat();
     }
     return fromJson(input, json);
   } catch (error) {

@@ -22,7 +22,7 @@ import { MAX_CALLS } from '../limits.ts';
 import { Macaroons } from '../macaroons.ts';
 import type { Ask, Call, Served } from '../method.ts';
 import { Code, failure, StatusError } from '../status.ts';
-import { EventFeeds } from './event-feeds.ts';
+import { bursts, EventFeeds, queued } from './event-feeds.ts';
 
 /** An idle stream ends at most this long after its token was revoked. */
 const SWEEP_MS = 5_000;
@@ -108,7 +108,7 @@ export class LndService {
 
   /** Returns undefined for a mesh's own macaroon, and for a call that needs none. */
   #authorize({ method, permissions, needs }: Served, exchange: Exchange): Token | undefined {
-    if (permissions === undefined) return undefined;
+    if (permissions.length === 0) return undefined;
     if (exchange.macaroon === undefined) throw failure('expected 1 macaroon, got 0');
     const claim = this.macaroons.verify(exchange.macaroon);
     const token = claim.tokenId === undefined ? undefined : this.node.tokens.valid(claim.tokenId);
@@ -121,7 +121,7 @@ export class LndService {
 
   /** Counts the call against its token's limit while it runs. */
   async #whileOpen(served: Served, token: Token | undefined, run: (hangup: Hangup) => Promise<void>, left: Hangup) {
-    const holder = token?.id ?? (served.permissions === undefined ? 'nobody' : 'owner');
+    const holder = token?.id ?? (served.permissions.length === 0 ? 'nobody' : 'owner');
     const limit = MAX_CALLS[holder === 'nobody' ? 'withoutMacaroon' : callerOf(token) ? 'restricted' : 'fullAccess'];
     const open = this.#open.get(holder) ?? new Set();
     if (open.size >= limit)
@@ -148,7 +148,7 @@ export class LndService {
   async #run(served: Served, exchange: Exchange, token: Token | undefined, hangup: Hangup): Promise<void> {
     const { node, pace, up } = this.#options;
     const request = withRemoved(served, await exchange.read());
-    allowOnly(served.method.input, request, served.fields as never[]);
+    allowOnly(served.method.input, request, (served.fields ?? []) as never[]);
     const caller = callerOf(token);
     const requireValid = (): void => void (token && node.tokens.valid(token.id));
     const asking = (hangup: Hangup): Ask =>
@@ -164,8 +164,8 @@ export class LndService {
       macaroons: this.macaroons,
       ask: asking(hangup),
       begin: asking(this.#gone),
-      events: (types) => this.#feeds.events(types, hangup) as never,
-      changes: (types, paymentHash = '') => this.#feeds.changes(types, paymentHash, hangup),
+      events: (types) => queued(hangup, this.#feeds.sourceOf(types)) as never,
+      changes: (types, paymentHash) => bursts(hangup, this.#feeds.sourceOf(types, paymentHash)),
     };
     if (hangup.hasHappened) return;
     requireValid();
@@ -207,14 +207,13 @@ const callerOf = (token: Token | undefined): Token | undefined => (token?.hasFul
 
 const stopping = (): StatusError => new StatusError(Code.unavailable, 'the node is stopping');
 
-/** Moves the values of fields that lnd has removed to the fields that have replaced them. */
+/** Moves the value of a field that lnd has removed to the list that has replaced it. */
 function withRemoved({ removed }: Served, request: Message): Message {
   if (removed === undefined || request.$unknown === undefined) return request;
   request.$unknown = request.$unknown.filter(({ no, wireType, data }) => {
-    const field = removed.find(({ number }) => number === no);
-    if (field === undefined || wireType !== WireType.Varint) return true;
+    if (no !== removed.number || wireType !== WireType.Varint) return true;
     const value = BigInt(new BinaryReader(data).uint64());
-    if (value !== 0n) (Reflect.get(request, field.replacedBy) as bigint[]).push(value);
+    if (value !== 0n) (Reflect.get(request, removed.replacedBy) as bigint[]).push(value);
     return false;
   });
   return request;

@@ -14,7 +14,7 @@ import {
   MAX_WAITING_EVENTS,
   STALL_MS,
 } from '../../../../src/features/lnd/limits.ts';
-import { EventFeeds } from '../../../../src/features/lnd/serving/event-feeds.ts';
+import { bursts, EventFeeds, queued } from '../../../../src/features/lnd/serving/event-feeds.ts';
 
 afterEach(() => void vi.useRealTimers());
 
@@ -23,7 +23,7 @@ const neverReading = () => new Writable({ write() {} }).on('error', () => {});
 
 test('a stream gets the events that fit, in order, and then fails rather than skip one', async () => {
   const hub = new EventHub();
-  const events = new EventFeeds(hub).events(['block'], new Hangup());
+  const events = queued(new Hangup(), new EventFeeds(hub).sourceOf(['block']));
   for (let height = 0; height < MAX_WAITING_EVENTS + 5; height++) hub.publish(block(height));
   let count = 0;
   await expect(async () => {
@@ -34,7 +34,7 @@ test('a stream gets the events that fit, in order, and then fails rather than sk
 
 test('a stream of changes wakes once for a burst, and ends with its call', async () => {
   const [hub, hangup] = [new EventHub(), new Hangup()];
-  const changes = new EventFeeds(hub).changes(['block'], '', hangup)[Symbol.asyncIterator]();
+  const changes = bursts(hangup, new EventFeeds(hub).sourceOf(['block']))[Symbol.asyncIterator]();
   await changes.next();
   for (let height = 0; height < 3; height++) hub.publish(block(height));
   expect((await changes.next()).done).toBe(false);
