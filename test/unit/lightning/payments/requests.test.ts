@@ -238,7 +238,10 @@ describe('the actors', () => {
 
   it("give a channel's notice to a payment or an invoice only if it concerns no forward", () => {
     const notify = (type: string) => () =>
-      hub.handle({ type: 'htlcNotice', channelIndex: 10, notice: fake({ type, htlc: { id: 1n } }) }, fakeTurn());
+      hub.handle(
+        { type: 'htlcNotice', channelIndex: 10, notice: fake({ type, htlc: { id: 1n }, removal: {} }) },
+        fakeTurn(),
+      );
     for (const name of ['Offered', 'Refused', 'Fulfilled', 'Failed', 'Returned']) {
       const hearers = [true, false].map((isForward) => reached(name.toLowerCase(), notify(`htlc${name}`), isForward));
       expect(hearers).toEqual(['Circuits', 'Circuits PartSender']);
