@@ -95,7 +95,7 @@ class Script {
       numConfirmations,
       txHash,
     }));
-    log.add('SubscribeTransactions: a deposit', summary);
+    log.add('SubscribeTransactions: a deposit', { messages: summary });
   }
 
   async open(): Promise<void> {
@@ -144,9 +144,7 @@ class Script {
     await log.call(alice, L.getInfo, 'with a channel');
     await log.call(alice, L.listPeers, 'one');
     log.add(
-      'SubscribeChannelEvents: an opening',
-      events.messages.map(({ channel }) => channel.case),
-    );
+      'SubscribeChannelEvents: an opening', { order: events.messages.map(({ channel }) => channel.case) });
   }
 
   async invoices(): Promise<void> {
@@ -335,23 +333,21 @@ class Script {
   }
 
   async lists(): Promise<void> {
-    const pages = { all: {}, 'a page': { indexOffset: 2n }, reversed: { indexOffset: 6n, reversed: true } };
-    for (const [title, page] of Object.entries(pages)) {
-      const max = title === 'all' ? 0n : 3n;
-      const { invoices, ...end } = await this.#bob.call(L.listInvoices, { ...page, numMaxInvoices: max });
-      const listed = invoices.map(
-        ({ rHash, state, addIndex, settleIndex }) => `${hexOf(rHash)} ${state} ${addIndex} ${settleIndex}`,
-      );
-      this.log.add(`ListInvoices: ${title}`, { listed, offsets: `${end.firstIndexOffset} ${end.lastIndexOffset}` });
-      const all = await this.#alice.call(L.listPayments, {
-        ...page,
-        maxPayments: max,
-        includeIncomplete: max > 0n,
-        countTotalPayments: true,
+    const all = { includeIncomplete: true, countTotalPayments: true };
+    // lnd skips a payment index for each refused payment, so the pages are named by places in the whole list.
+    const indexes = [0n, ...(await this.#alice.call(L.listPayments, all)).payments.map((each) => each.paymentIndex)];
+    const pages = { all: [0, 0n, false], 'a page': [2, 3n, false], reversed: [6, 3n, true] } as const;
+    for (const [title, [offset, max, reversed]] of Object.entries(pages)) {
+      const invoices = await this.#bob.call(L.listInvoices, { indexOffset: BigInt(offset), reversed, numMaxInvoices: max });
+      this.log.add(`ListInvoices: ${title}`, {
+        listed: invoices.invoices.map((each) => `${hexOf(each.rHash)} ${each.state} ${each.addIndex} ${each.settleIndex}`),
+        offsets: `${invoices.firstIndexOffset} ${invoices.lastIndexOffset}`,
       });
+      const page = { ...all, includeIncomplete: max > 0n, indexOffset: indexes[offset]!, reversed, maxPayments: max };
+      const { payments, firstIndexOffset, lastIndexOffset, totalNumPayments } = await this.#alice.call(L.listPayments, page);
       this.log.add(`ListPayments: ${title}`, {
-        listed: all.payments.map(({ paymentHash, status, paymentIndex }) => `${paymentHash} ${status} ${paymentIndex}`),
-        offsets: `${all.firstIndexOffset} ${all.lastIndexOffset} of ${all.totalNumPayments}`,
+        listed: payments.map(({ paymentHash, status }) => `${paymentHash} ${status}`),
+        offsets: `${indexes.indexOf(firstIndexOffset)} ${indexes.indexOf(lastIndexOffset)} of ${totalNumPayments}`,
       });
     }
     await this.log.call(this.#alice, L.listPayments, 'the last', { reversed: true, maxPayments: 1n });
