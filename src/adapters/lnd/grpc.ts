@@ -42,7 +42,7 @@ export async function answerGrpc(
     hangup,
     read: async () => requestOf(served, await readBody(stream, hangup)),
     send: async (response) => {
-      const bytes = framed(toBinary(served.method.output, response));
+      const bytes = framed(response instanceof Uint8Array ? response : toBinary(served.method.output, response));
       host.output.requireRoom(bytes);
       if (stream.closed || stream.destroyed) return;
       if (!stream.headersSent) stream.respond(HEADERS, { waitForTrailers: true });

@@ -1,10 +1,12 @@
 /** Serves lnd's REST API, and its streams over WebSocket. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import type { Message } from '@bufbuild/protobuf';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
 import { Hangup } from '../../common/hangup.ts';
 import { MAX_REQUEST_BYTES } from '../../features/lnd/limits.ts';
+import type { Served } from '../../features/lnd/method.ts';
 import * as mapping from '../../features/lnd/serving/rest-mapping.ts';
 import type { StatusError } from '../../features/lnd/status.ts';
 import { dropIfStalled, readBody, tooLate, type Host } from './transport.ts';
@@ -28,6 +30,9 @@ function callOf({ method = '', url = '' }: IncomingMessage, isWebSocket: boolean
   }
 }
 
+const bytesOf = (served: Served, response: Message | Uint8Array, end = ''): Uint8Array =>
+  response instanceof Uint8Array ? response : Buffer.from(mapping.responseText(served, response) + end);
+
 export async function answerRest(host: Host, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const hangup = new Hangup();
   response.setHeader('content-type', 'application/json').once('close', () => hangup.announce());
@@ -40,9 +45,10 @@ export async function answerRest(host: Host, request: IncomingMessage, response:
       : await host.serve(call.served, request.socket, {
           macaroon: (request.headers[MACAROON_HEADER] ?? request.headers.macaroon)?.toString(),
           hangup,
+          isJson: true,
           read: async () => mapping.requestOf(call, call.hasBody ? (await readBody(request, hangup)).toString() : ''),
           send: async (message) => {
-            const bytes = Buffer.from(mapping.responseText(call.served, message) + lineEnd);
+            const bytes = bytesOf(call.served, message, lineEnd);
             host.output.requireRoom(bytes);
             await host.output.write(response, bytes);
           },
@@ -64,9 +70,10 @@ export function answerWebSocket(host: Host, request: IncomingMessage, socket: Du
         : await host.serve(call.served, request.socket, {
             macaroon: named ?? request.headers[MACAROON_HEADER]?.toString(),
             hangup,
+            isJson: true,
             read: async () => mapping.requestOf(call, call.hasBody ? await firstMessage(webSocket, hangup) : ''),
             send: async (message) => {
-              const bytes = Buffer.from(mapping.responseText(call.served, message));
+              const bytes = bytesOf(call.served, message);
               host.output.requireRoom(bytes);
               await host.output.write(socket, bytes, (chunk, fin) => webSocket.send(chunk, { binary: false, fin }));
             },

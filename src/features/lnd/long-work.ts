@@ -1,4 +1,5 @@
 /** Builds long responses in slices, so that payments go on meanwhile. */
+import type { Hangup } from '../../common/hangup.ts';
 import { inSlices, type Steps } from '../../common/runtime/slices.ts';
 import type { IndexPage } from '../../lightning/payments/storage/indexes.ts';
 import type { Call } from './method.ts';
@@ -10,10 +11,10 @@ const [DEFAULT_PAGE, MAX_PAGE] = [100, 10_000];
 export const BATCH = 50;
 
 /** Runs the steps until they are done, or their client has gone. */
-export function whileAwaited<Result>({ node, hangup }: Call, steps: Steps<Result>): Promise<Result> {
+export function whileAwaited<Result>({ schedule, hangup }: Call, steps: Steps<Result>): Promise<Result> {
   const stop = new AbortController();
   hangup.listeners.add(() => stop.abort(failure('context canceled')));
-  return inSlices(steps, node.options.schedule, stop.signal);
+  return inSlices(steps, schedule, stop.signal);
 }
 
 /** Maps the items, and leaves out those for which `map` returns undefined. */
@@ -29,7 +30,26 @@ export function* mapped<Item, Result>(items: Iterable<Item>, map: Mapper<Item, R
 }
 type Mapper<Item, Result> = (item: Item) => Result | undefined;
 
-export const pause = ({ node }: Call): Promise<void> => new Promise((resolve) => node.options.schedule(resolve));
+export const pause = ({ schedule }: Call): Promise<void> => new Promise((resolve) => schedule(resolve));
+
+/**
+ * A token builds one long response at a time, or else its open calls could each hold a copy of the graph. A call waits
+ * for its turn at its first pause, so short calls never wait.
+ */
+export class Turns {
+  readonly #last = new Map<number | undefined, Promise<unknown>>();
+
+  /** Resolves when the token's earlier turns are over. This one lasts until `end` is announced. */
+  async take(tokenId: number | undefined, end: Hangup): Promise<void> {
+    const before = this.#last.get(tokenId);
+    const over = new Promise<void>((resolve) => (end.hasHappened ? resolve() : end.listeners.add(resolve)));
+    this.#last.set(
+      tokenId,
+      over.then(() => before),
+    );
+    await before;
+  }
+}
 
 type PageRequest = { reversed: boolean } & Record<'indexOffset' | 'creationDateStart' | 'creationDateEnd', bigint>;
 

@@ -25,6 +25,8 @@ export interface Call {
   /** Resolves once the node takes part in its networks. */
   readonly up: Promise<void>;
   readonly macaroons: Macaroons;
+  /** Continues long work after a pause: see `Turns`. */
+  readonly schedule: (run: () => void) => void;
   /** Calls Runnel's own API with the caller's token. The input is JSON, so amounts are strings. */
   readonly ask: Ask;
   /** Like `ask`, but does not wait for the end of the payment that the method starts. */

@@ -12,7 +12,7 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { htlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import type { Node } from '../../../node/node.ts';
 import { isInGraph, listedIdOf } from '../graph-view.ts';
-import { whileAwaited } from '../long-work.ts';
+import { mapped, whileAwaited } from '../long-work.ts';
 import { unary, type Served } from '../method.ts';
 import { Code, failure, StatusError, unsupported } from '../status.ts';
 import { nanosecondsOf, secondsOf } from '../values.ts';
@@ -169,7 +169,7 @@ export const forwardingCalls: readonly Served[] = [
         const alias = peer && node.gossip.store.alias(hexOf(peer));
         return alias === undefined ? '' : decodeAlias(alias);
       };
-      const forwardingEvents = forwards.map((forward) => ({
+      const events = mapped(forwards, (forward) => ({
         timestamp: secondsOf(forward.finishedAtMs),
         timestampNs: nanosecondsOf(forward.finishedAtMs),
         chanIdIn: listedIdOf(dataAt(forward.incomingChannelIndex)),
@@ -185,7 +185,10 @@ export const forwardingCalls: readonly Served[] = [
         incomingHtlcId: forward.incomingHtlcId,
         outgoingHtlcId: forward.outgoingHtlcId,
       }));
-      return { forwardingEvents, lastOffsetIndex: query.indexOffset + forwards.length };
+      return {
+        forwardingEvents: await whileAwaited(call, events),
+        lastOffsetIndex: query.indexOffset + forwards.length,
+      };
     },
   }),
   ...htlcEventCalls,

@@ -19,10 +19,12 @@ import { GateClosedError } from '../../../common/runtime/gate.ts';
 import type { Node } from '../../../node/node.ts';
 import { allowOnly } from '../fields.ts';
 import { MAX_CALLS } from '../limits.ts';
+import { Turns, whileAwaited } from '../long-work.ts';
 import { Macaroons } from '../macaroons.ts';
 import type { Ask, Call, Served } from '../method.ts';
 import { Code, failure, StatusError } from '../status.ts';
 import { bursts, EventFeeds, queued } from './event-feeds.ts';
+import { encoded, longListsOf } from './long-responses.ts';
 
 /** An idle stream ends at most this long after its token was revoked. */
 const SWEEP_MS = 5_000;
@@ -48,8 +50,10 @@ export interface Exchange {
   checkCaveat(caveat: string): void;
   /** Is called only once the macaroon is accepted, so that an unknown client can make the node hold no request. */
   read(): Promise<Message>;
-  /** Resolves when the client has room for another message. */
-  send(response: Message): Promise<void>;
+  /** Whether the client takes JSON rather than protobuf. */
+  readonly isJson?: true;
+  /** Resolves when the client has room for another message. A long response comes encoded. */
+  send(response: Message | Uint8Array): Promise<void>;
 }
 
 type Table = Omit<CoreContract, 'getinfo' | Exclude<keyof CoreContract, keyof NodeApi>>;
@@ -66,6 +70,7 @@ export class LndService {
   readonly #gone = new Hangup();
   /** The open calls by their tokens. Each function ends one with an error. */
   readonly #open = new Map<number | 'owner' | 'nobody', Set<(error: unknown) => void>>();
+  readonly #turns = new Turns();
   #isClosed = false;
 
   constructor(options: ServiceOptions) {
@@ -156,12 +161,21 @@ export class LndService {
         requireValid();
         return this.#answerer.run({ name, json, caller, hangup });
       }) as Ask;
+    const { output, methodKind } = served.method;
+    const built = new Hangup();
+    hangup.listeners.add(() => built.announce());
+    let turn: Promise<void> | undefined;
     const call: Call = {
       node,
       caller,
       hangup,
       up,
       macaroons: this.macaroons,
+      schedule: (run) => {
+        // A stream holds one batch at a time, and would never end its turn.
+        if (methodKind !== 'unary') return void node.options.schedule(run);
+        void (turn ??= this.#turns.take(token?.id, built)).then(() => node.options.schedule(run));
+      },
       ask: asking(hangup),
       begin: asking(this.#gone),
       events: (types) => queued(hangup, this.#feeds.sourceOf(types)) as never,
@@ -171,11 +185,14 @@ export class LndService {
     requireValid();
     const result = served.run(request as never, call);
     for await (const response of Symbol.asyncIterator in result ? result : [result]) {
+      const isLong = methodKind === 'unary' && !hangup.hasHappened && longListsOf(output, response).length > 0;
+      const bytes = isLong ? await whileAwaited(call, encoded(output, response, exchange.isJson === true)) : undefined;
+      built.announce();
       if (!node.gate.isOpen) await node.gate.passed();
       if (pace !== undefined) await pace.quiet();
       if (hangup.hasHappened) return;
       requireValid();
-      await exchange.send(create(served.method.output, response as Message));
+      await exchange.send(bytes ?? create(output, response as Message));
     }
   }
 
