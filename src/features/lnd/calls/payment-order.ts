@@ -4,10 +4,10 @@ import type { SendPaymentRequest } from 'lightning/generated/router_pb.js';
 import { equals } from 'uint8arrays';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { MAX_MSAT, maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
 import { requiresFeature } from '../../../../protocols/wire/features.ts';
 import type { Output } from '../../../api/contract.ts';
+import { decodeOnce } from '../../../lightning/payments/sending/payable.ts';
 import { MAX_HTLC_CLTV, MAX_PARTS } from '../../../lightning/routing/route-request.ts';
 import { hintTextsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
@@ -51,7 +51,7 @@ function ofInvoice(request: Request, call: Call): Order {
   };
   for (const [field, value] of Object.entries(set))
     if (value !== 0) throw failure(`${field} and payment_request cannot appear together`);
-  const decoded = decodeInvoice(invoice);
+  const decoded = decodeOnce(invoice);
   const givenMsat = amountOf(request.amt, request.amtMsat);
   if (decoded.amountMsat === undefined && givenMsat === 0n)
     throw failure('amount must be specified when paying a zero amount invoice');

@@ -15,6 +15,7 @@ import type { PayablePath } from '../../../../protocols/onion/blinded-path.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { hasFeature, requiresFeature } from '../../../../protocols/wire/features.ts';
 import { localTime } from '../../../common/local-time.ts';
+import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { PayeeDetails } from '../../routing/hop-payloads.ts';
 import { DEFAULT_EXPIRY_MARGIN, type RouteHintHop } from '../../routing/route-request.ts';
 import { PaymentError } from '../errors.ts';
@@ -60,7 +61,16 @@ export const readPayable = (text: string, network: PayerNetwork, nowMs: number):
  * the invoice is malformed.
  */
 export const paymentHashOf = (text: string): Uint8Array =>
-  /^lni1/i.test(text) ? readBolt12Invoice(text).invoicePaymentHash : decodeInvoice(text).paymentHash;
+  /^lni1/i.test(text) ? readBolt12Invoice(text).invoicePaymentHash : decodeOnce(text).paymentHash;
+
+const decoded = new BoundedMap<string, Invoice>(256);
+
+/** Several steps of one payment read its invoice, and each decoding would recover a public key. */
+export function decodeOnce(text: string): Invoice {
+  const invoice = decoded.get(text) ?? decodeInvoice(text);
+  decoded.set(text, invoice);
+  return invoice;
+}
 
 /** Returns when a BOLT 11 invoice expires, in milliseconds since 1970. */
 export const expiryMs = ({ timestamp, expirySeconds }: Pick<Invoice, 'timestamp' | 'expirySeconds'>): number =>
@@ -68,7 +78,7 @@ export const expiryMs = ({ timestamp, expirySeconds }: Pick<Invoice, 'timestamp'
 
 /** Decodes an invoice and validates it according to BOLT 11, "Payer / Payee Requirements". */
 function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Payable {
-  const invoice = decodeInvoice(text);
+  const invoice = decodeOnce(text);
   if (invoice.currency !== currency) {
     const message = `expected an invoice for this node's network, ln${currency}…, got ln${invoice.currency}…`;
     throw new PaymentError('invoice_wrong_network', message, { expected: currency, got: invoice.currency });
