@@ -9,6 +9,7 @@ import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import { confirmationsOf } from '../../../api/answers/channels/part-views.ts';
 import { aliasOf, shownAt, shownLive } from '../../../api/answers/channels/shown-channel.ts';
+import type { Here } from '../../../api/answers/closing/closing-view.ts';
 import { hereOf, pendingOf } from '../../../api/answers/closing/pending-api.ts';
 import { isAllowed, rights } from '../../../api/rights.ts';
 import type { Token } from '../../../api/tokens/token.ts';
@@ -60,7 +61,7 @@ interface Told {
   activeAt: Init<typeof pb.ChannelPointSchema> | undefined;
 }
 
-function toldAtStart(node: Node, channel: LiveChannel): Told {
+function toldAtStart(node: Node, channel: LiveChannel, here: Here): Told {
   const { index, data, lifecycle } = channel;
   const told = {
     index,
@@ -69,11 +70,14 @@ function toldAtStart(node: Node, channel: LiveChannel): Told {
   };
   if (isPendingOpen(lifecycle)) return { stage: lifecycle === 'opening' ? 'nothing' : 'pending', ...told };
   const shown = data.fundingSpend && shownAt(node, index);
-  return { stage: shown ? (views.isResolved(pendingOf(node, shown).view) ? 'resolved' : 'closed') : 'open', ...told };
+  return {
+    stage: shown ? (views.isResolved(pendingOf(node, shown, here).view) ? 'resolved' : 'closed') : 'open',
+    ...told,
+  };
 }
 
 /** `isOnline` comes from the event, so that a slow client also hears of a short disconnection. */
-function* updatesOf(node: Node, told: Told, isOnline: boolean): Generator<Update> {
+function* updatesOf(node: Node, told: Told, isOnline: boolean, here?: Here): Generator<Update> {
   const shown = shownAt(node, told.index);
   if (shown === undefined || told.stage === 'resolved' || shown.live?.lifecycle === 'opening') return;
   const { live, snapshot } = shown;
@@ -102,7 +106,7 @@ function* updatesOf(node: Node, told: Told, isOnline: boolean): Generator<Update
     }
   }
   if (isOnline || (live !== undefined && data.fundingSpend === undefined)) return;
-  const { view } = pendingOf(node, shown);
+  const { view } = pendingOf(node, shown, here);
   if (told.stage !== 'closed')
     yield { type: Type.CLOSED_CHANNEL, channel: { case: 'closedChannel', value: views.closedChannelOf(data, view) } };
   told.stage = views.isResolved(view) ? 'resolved' : 'closed';
@@ -121,15 +125,19 @@ const subscribeChannelEvents: Served = stream(
       const known = new Map<string, Told>();
       /** The confirmation of a close may change no state, and then only a block announces it. */
       const closing = new Set<Told>();
+      const atStart = hereOf(node);
       for (const channel of node.channels.all()) {
         if (channel.lifecycle === 'opening') continue;
-        const told = toldAtStart(node, channel);
+        const told = toldAtStart(node, channel, atStart);
         known.set(hexOf(channelIdOf(channel.data)), told);
         if (channel.lifecycle !== 'normal') closing.add(told);
       }
       for await (const event of events) {
         if (event.type !== 'channel') {
-          for (const told of closing) yield* updatesOf(node, told, false);
+          const [here, own] = [hereOf(node), event.type === 'output' ? known.get(event.channelId) : undefined];
+          const concerned = event.type === 'block' ? closing : own && closing.has(own) ? [own] : [];
+          const steps = mapped(concerned, (told) => [...updatesOf(node, told, false, here)]);
+          yield* (await whileAwaited(call, steps)).flat();
           continue;
         }
         const { channelId, nodeId, state, connection } = event;
