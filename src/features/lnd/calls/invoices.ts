@@ -46,6 +46,7 @@ function termsOf(request: Asked, call: Call): Terms {
   if (cltvExpiry !== 0n && cltvExpiry < MIN_CLTV_DELTA)
     throw failure(`CLTV delta of ${cltvExpiry} must be greater than minimum of ${MIN_CLTV_DELTA}`);
   if (cltvExpiry > MAX_CLTV_DELTA) throw unsupported('cltv_expiry', `expected at most ${MAX_CLTV_DELTA} blocks`);
+  if (expiry < 0n) throw unsupported('expiry', 'expected a positive number of seconds');
   const routeHints = hintsOf(request, call);
   return {
     description: memo,

@@ -60,6 +60,7 @@ function ofInvoice(request: Request, call: Call): Order {
   const isAmp = requiresFeature(decoded.features, 'amp');
   if (isAmp && !request.amp)
     throw failure('the AMP flag (--amp or SendPaymentRequest.Amp) must be set to pay an AMP invoice');
+  if (request.amp && !isAmp) throw unsupported('amp', 'this is not an AMP invoice');
   const { paymentSecret: paymentAddr, amountMsat = givenMsat } = decoded;
   if (request.paymentAddr.length > 0 && !equals(request.paymentAddr, paymentAddr ?? new Uint8Array()))
     throw unsupported('payment_addr', "it differs from the invoice's payment secret");

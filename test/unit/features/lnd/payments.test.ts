@@ -107,6 +107,7 @@ describe('SendPaymentV2', () => {
     ['first_hop_custom_records', { firstHopCustomRecords: { 65537: Uint8Array.of(1) } }],
     ['max_shard_size_msat', { maxShardSizeMsat: 5_000n }],
     ['payment_addr', { paymentAddr: new Uint8Array(32) }],
+    ['amp', { amp: true }],
   ])('refuses %s by its name, and pays nothing', async (field, terms) => {
     const { paymentRequest, paymentHash } = await invoiceOf('bob');
     const refusal = { code: 3, message: expect.stringContaining(`the field ${field}:`) };
