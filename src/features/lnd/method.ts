@@ -20,6 +20,8 @@ export interface Call {
   readonly node: Node;
   /** Undefined for a macaroon with full access. */
   readonly caller: Token | undefined;
+  /** lnd's permissions that the macaroon names. A baked macaroon has fewer than its token. */
+  readonly permissions: ReadonlySet<string>;
   /** Announced when the call ends, for whatever reason. */
   readonly hangup: Hangup;
   /** Resolves once the node takes part in its networks. */

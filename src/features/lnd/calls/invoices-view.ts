@@ -21,6 +21,7 @@ import { isBolt12 } from '../../../lightning/payments/in-turn-payments.ts';
 import type { InvoiceDetails, InvoiceRecord } from '../../../lightning/payments/records.ts';
 import type { ArchivedInvoice } from '../../../lightning/payments/storage/archived.ts';
 import { featuresOf } from '../feature-bits.ts';
+import { listedIdOf } from '../graph-view.ts';
 import { lndHintsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
 import { secondsOf } from '../values.ts';
@@ -152,8 +153,9 @@ export class InvoiceViewer {
    * owner and the invoice's maker see it, and nobody sees that of a hold invoice before it is settled.
    */
   #preimageOf({ preimage, secretPreimage, isHold, tokenId }: InvoiceDetails): Uint8Array | undefined {
-    const { caller } = this.#call;
-    return preimage ?? (!isHold && (caller === undefined || caller.id === tokenId) ? secretPreimage : undefined);
+    const { caller, permissions } = this.#call;
+    const maySee = caller === undefined ? permissions.has('invoices:write') : caller.id === tokenId;
+    return preimage ?? (!isHold && maySee ? secretPreimage : undefined);
   }
 
   #receiptsOf(receipts: readonly AmpSet[]): LndInvoice {
@@ -179,7 +181,7 @@ export class InvoiceViewer {
     if (isKeysend && preimage !== undefined) customRecords[String(KEYSEND_TYPE)] = preimage;
     const isPlainKeysend = isKeysend && invoice.htlcs.length === 1 && preimage !== undefined;
     return invoice.htlcs.map(({ channelIndex, id, accepted, amp, ...htlc }) => ({
-      chanId: seesChannels ? (this.#channelAt(channelIndex)?.shortChannelId ?? 0n) : 0n,
+      chanId: seesChannels ? listedIdOf(this.#channelAt(channelIndex)) : 0n,
       htlcIndex: seesChannels ? id : 0n,
       amtMsat: htlc.amountMsat,
       acceptHeight: accepted?.blockHeight ?? 0,

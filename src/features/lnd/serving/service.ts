@@ -56,6 +56,9 @@ export interface Exchange {
   send(response: Message | Uint8Array): Promise<void>;
 }
 
+/** There is no token for a mesh's own macaroon, or for a call that needs no macaroon. */
+type Access = Pick<Call, 'permissions'> & { readonly token: Token | undefined };
+
 type Table = Omit<CoreContract, 'getinfo' | Exclude<keyof CoreContract, keyof NodeApi>>;
 
 export const pathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`;
@@ -88,8 +91,9 @@ export class LndService {
     const { gate } = this.node;
     try {
       if (this.#isClosed) throw stopping();
-      const token = this.#authorize(served, exchange);
-      await this.#whileOpen(served, token, (hangup) => this.#run(served, exchange, token, hangup), exchange.hangup);
+      const access = this.#authorize(served, exchange);
+      const run = (hangup: Hangup): Promise<void> => this.#run(served, exchange, access, hangup);
+      await this.#whileOpen(served, access.token, run, exchange.hangup);
     } catch (error) {
       // An error can reveal a commit too.
       const reason =
@@ -111,9 +115,8 @@ export class LndService {
     this.#answerer.close();
   }
 
-  /** Returns undefined for a mesh's own macaroon, and for a call that needs none. */
-  #authorize({ method, permissions, needs }: Served, exchange: Exchange): Token | undefined {
-    if (permissions.length === 0) return undefined;
+  #authorize({ method, permissions, needs }: Served, exchange: Exchange): Access {
+    if (permissions.length === 0) return { token: undefined, permissions: new Set() };
     if (exchange.macaroon === undefined) throw failure('expected 1 macaroon, got 0');
     const claim = this.macaroons.verify(exchange.macaroon);
     const token = claim.tokenId === undefined ? undefined : this.node.tokens.valid(claim.tokenId);
@@ -121,7 +124,7 @@ export class LndService {
     const isNamed =
       permissions.every((each) => claim.permissions.has(each)) || claim.permissions.has(`uri:${pathOf(method)}`);
     if (!isNamed || !isAllowed(callerOf(token), needs)) throw failure('permission denied');
-    return token;
+    return { token, permissions: claim.permissions };
   }
 
   /** Counts the call against its token's limit while it runs. */
@@ -150,7 +153,7 @@ export class LndService {
     }
   }
 
-  async #run(served: Served, exchange: Exchange, token: Token | undefined, hangup: Hangup): Promise<void> {
+  async #run(served: Served, exchange: Exchange, { token, permissions }: Access, hangup: Hangup): Promise<void> {
     const { node, pace, up } = this.#options;
     const request = withRemoved(served, await exchange.read());
     allowOnly(served.method.input, request, (served.fields ?? []) as never[]);
@@ -168,6 +171,7 @@ export class LndService {
     const call: Call = {
       node,
       caller,
+      permissions,
       hangup,
       up,
       macaroons: this.macaroons,

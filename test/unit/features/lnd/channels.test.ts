@@ -136,6 +136,8 @@ test('a dual-funded channel has no pushed amount, and a zero-conf channel goes b
   await mesh.bob.pay({ invoice });
   const [fresh] = await channelsOf('shop');
   expect(fresh).toMatchObject({ active: true, zeroConf: true, zeroConfConfirmedScid: 0n, aliasScids: [fresh!.chanId] });
+  const { invoices } = await new LndClient(mesh.shop.lnd).call(method.listInvoices);
+  expect(invoices).toMatchObject([{ htlcs: [{ chanId: fresh!.chanId }] }]);
   await mesh.mine(6);
   const [confirmed] = await channelsOf('shop');
   expect(confirmed).toMatchObject({ zeroConfConfirmedScid: confirmed!.chanId, aliasScids: [fresh!.chanId] });
@@ -195,6 +197,8 @@ test.each([
   ['commitment_type', { commitmentType: CommitmentType.SIMPLE_TAPROOT }],
   ['scid_alias', { scidAlias: true }],
   ['fee_rate', { useFeeRate: true, feeRate: 2n ** 40n }],
+  ['fee_rate', { feeRate: 42n }],
+  ['base_fee', { baseFee: 7n }],
   ['min_confs', { minConfs: 3 }],
   ['memo', { memo: 'for carol' }],
 ])('an open with a %s that cannot be honoured is refused before anything is spent', async (field, terms) => {

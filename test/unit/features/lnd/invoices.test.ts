@@ -104,6 +104,9 @@ describe('an invoice', () => {
     const { rHash, paymentRequest } = await maker.call(addInvoice, { value: 1n });
     const views = () => Promise.all([bob, maker, other, reader].map((client) => lookUp(rHash, client)));
     expect((await views()).map(({ rPreimage }) => rPreimage.length)).toEqual([32, 32, 0, 0]);
+    const permissions = [{ entity: 'invoices', action: 'read' }];
+    const baked = bob.with((await bob.call(Lightning.method.bakeMacaroon, { permissions })).macaroon);
+    expect((await lookUp(rHash, baked)).rPreimage).toHaveLength(0);
     await pay(paymentRequest);
     expect((await views()).map(({ rPreimage }) => rPreimage.length)).toEqual([32, 32, 32, 32]);
     expect((await views()).map(({ htlcs }) => htlcs[0]!.chanId > 0n)).toEqual([true, false, false, true]);
@@ -121,6 +124,7 @@ describe('an invoice', () => {
       bob.call(addInvoice, { rPreimage: filled(2, 3) }),
       bob.call(addInvoice, { rHash: filled(2) }),
       bob.call(addInvoice, { cltvExpiry: 2_000n }),
+      bob.call(addInvoice, { expiry: -5n }),
       bob.call(addInvoice, { isBlinded: true, blindedPathConfig: { numHops: 3 } }),
       lookUp(filled(2)),
       bob.call(lookupInvoiceV2, { invoiceRef: { case: 'paymentAddr', value: paid.paymentAddr } }),
@@ -133,6 +137,7 @@ describe('an invoice', () => {
       '2 invalid preimage length of 3, want 32',
       expect.stringMatching(/^3 .* r_hash:/),
       expect.stringMatching(/^3 .* cltv_expiry:/),
+      expect.stringMatching(/^3 .* expiry:/),
       expect.stringMatching(/^3 .* blinded_path_config.num_hops:/),
       '5 unable to locate invoice',
       expect.stringMatching(/^3 .* payment_addr:/),
