@@ -37,11 +37,10 @@ const runnel = (...args: string[]): string =>
   execFileSync(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args], { encoding: 'utf8' });
 
 it("writes lnd's folder, whose three macaroons have their own rights", SLOW, async () => {
-  const { socket: byName, rest, cert } = mesh.node('alice').lnd;
-  const socket = byName.replace('localhost', '127.0.0.1');
+  const { socket, rest, cert } = mesh.node('alice').lnd;
   expect(JSON.parse(readFileSync(join(dataDir, 'lnd/endpoints.json'), 'utf8'))).toEqual({ grpc: socket, rest });
   expect([socket, rest]).toEqual([
-    expect.stringMatching(/^127\.0\.0\.1:\d+$/),
+    expect.stringMatching(/^localhost:\d+$/),
     expect.stringMatching(/^https:\/\/127\.0\.0\.1:\d+$/),
   ]);
   expect(readFileSync(join(dataDir, 'lnd/tls.cert'), 'base64')).toBe(cert);
@@ -119,7 +118,7 @@ describeInBrowser('the dashboard', () => {
       const shown = (what: string): Promise<string> => visitor.page.getByLabel(`The ${what}`).inputValue();
       const { socket, rest, macaroon, cert } = mesh.node('alice').lnd;
       expect([await shown('gRPC address'), await shown('REST URL'), await shown('Admin macaroon')]).toEqual([
-        socket.replace('localhost', '127.0.0.1'),
+        socket,
         rest,
         fileOf('admin'),
       ]);

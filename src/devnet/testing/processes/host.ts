@@ -185,7 +185,7 @@ function lndAccessOf({ name, lnd }: NodeProcess): LndAccess {
   if (lnd === undefined)
     throw new MeshError('lnd_api_off', `${name} does not serve lnd's API: on processes, start with { lndApi: true }`);
   return {
-    socket: lnd.grpc.replace('127.0.0.1', 'localhost'),
+    socket: lnd.grpc,
     rest: lnd.rest,
     cert: lnd.cert.base64,
     macaroon: lnd.macaroons.admin.hex,
