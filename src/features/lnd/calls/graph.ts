@@ -10,7 +10,7 @@ import { failure, notFound } from '../status.ts';
 import { channelAt } from './channels-views.ts';
 import { routeCalls } from './graph-routes.ts';
 
-const ITEMS_PER_STEP = 20;
+const [ITEMS_PER_STEP, MAX_SEARCHES] = [20, 32];
 
 const mapped: typeof mappedBy = (items, map) => mappedBy(items, map, ITEMS_PER_STEP);
 
@@ -29,9 +29,10 @@ function* allEdges(node: Node): Steps<{ edges: view.Edge[]; neighbours: Map<Node
 
 /**
  * Returns the diameter of the part of the graph that has `hub`. Two nodes are never further apart than the sum of their
- * distances from the hub, so only the nodes far from it need a search.
+ * distances from the hub, so only the nodes far from it need a search. In an even graph these are nearly all nodes,
+ * so the searches are limited, and the result may then be too low.
  */
-function* diameterOf(neighbours: ReadonlyMap<NodeId, readonly NodeId[]>, hub: NodeId): Steps<number> {
+export function* diameterOf(neighbours: ReadonlyMap<NodeId, readonly NodeId[]>, hub: NodeId): Steps<number> {
   function* distancesFrom(start: NodeId): Steps<[NodeId, number][]> {
     const distances = new Map([[start, 0]]);
     return yield* mapped(distances, (entry) => {
@@ -40,7 +41,7 @@ function* diameterOf(neighbours: ReadonlyMap<NodeId, readonly NodeId[]>, hub: No
     });
   }
   let diameter = 0;
-  for (const [nodeId, distance] of (yield* distancesFrom(hub)).toReversed()) {
+  for (const [nodeId, distance] of (yield* distancesFrom(hub)).slice(-MAX_SEARCHES).toReversed()) {
     if (2 * distance <= diameter) break;
     diameter = Math.max(diameter, (yield* distancesFrom(nodeId)).at(-1)?.[1] ?? 0);
   }

@@ -7,6 +7,7 @@ import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { startInProcess } from '../../../../src/devnet/testing/in-process/mesh.ts';
 import { START_MS } from '../../../../src/devnet/testing/simulated/chain.ts';
 import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
+import { diameterOf } from '../../../../src/features/lnd/calls/graph.ts';
 import { encoded } from '../../../../src/features/lnd/serving/long-responses.ts';
 import { jsonOf, restCallOf } from '../../../../src/features/lnd/serving/rest-mapping.ts';
 import { LndService } from '../../../../src/features/lnd/serving/service.ts';
@@ -22,6 +23,17 @@ test.each([
   const whole = create(schema, response as never);
   expect(fromBinary(schema, atOnce(encoded(schema, response, false)))).toEqual(whole);
   expect(JSON.parse(Buffer.from(atOnce(encoded(schema, response, true))).toString())).toEqual(jsonOf(schema, whole));
+});
+
+test('the diameter takes a limited number of searches, also where no node is central', () => {
+  const size = 1_000;
+  const ring = new Map<string, readonly string[]>(
+    many(size, (i) => [`${i}`, [`${(i + 1) % size}`, `${(i + size - 1) % size}`]] as const),
+  );
+  let visits = 0;
+  const counting = { get: (nodeId: string) => (visits++, ring.get(nodeId)) };
+  expect(atOnce(diameterOf(counting as never, '0'))).toBe(size / 2);
+  expect(visits).toBeLessThanOrEqual(33 * size);
 });
 
 const FORWARDS = 2_000;
