@@ -89,6 +89,7 @@ it('`runnel lnd create` prints a link and a QR code', SLOW, async () => {
   const macaroon = Buffer.from(searchParams.get('macaroon')!, 'base64url').toString('hex');
   const app = new LndClient({ ...mesh.node('alice').lnd, rest: `https://${host}`, macaroon });
   expect((await app.rest('GET /v1/getinfo')).json.alias).toBe('alice');
+  expect(runnel('lnd', 'create', '--link-host', 'node.example')).toMatch(/^lndconnect:\/\/node\.example:\d+\?/);
 });
 
 it("a daemon loads lnd's definitions and servers only if a port is on", () => {

@@ -38,7 +38,12 @@ export const methods = {
       verb: 'lnd create',
       qr: 'uri',
       writesFile: 'uri',
-      flags: { can: '--can <rights>', budgetSat: '--budget-sat <sat>', expirySeconds: '--expiry <time>' },
+      flags: {
+        can: '--can <rights>',
+        budgetSat: '--budget-sat <sat>',
+        expirySeconds: '--expiry <time>',
+        host: '--link-host <host>', // `--host` names the node that the command is sent to.
+      },
       example: 'runnel lnd create phone --budget-sat 10000 --per day',
     },
     example: {
