@@ -104,6 +104,7 @@ describe('the package', () => {
 
     const licensed = read('dist/programs/LICENSES.txt').match(/(?<=^== )\S+ \S+/gm);
     expect(new Set(inBundle('programs').map(({ name, version }) => `${name} ${version}`))).toEqual(new Set(licensed));
+    expect(read('dist/programs/LICENSES.txt')).toContain('Lightning Labs');
     const purls = components.map(({ purl }) => purl);
     expect(purls).toContain(`pkg:npm/libp2p@${manifest.devDependencies.libp2p}`);
     expect(purls).toContain(`pkg:npm/%40libp2p/tcp@${manifest.devDependencies['@libp2p/tcp']}`);

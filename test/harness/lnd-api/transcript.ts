@@ -67,6 +67,8 @@ export class Transcript {
       const key = path.at(-1) ?? '';
       // The outputs of a funding transaction are in the order of their scripts or amounts.
       if (key === 'output_index' && path.some((each) => each.startsWith('chan_'))) return undefined;
+      // These count seconds, so they depend on how long the script takes.
+      if (key === 'lifetime' || key === 'uptime') return undefined;
       if (key === 'pk_script' || key === 'raw_tx_hex') return value === '' ? undefined : '<bytes>';
       if (isZero(value)) return Array.isArray(value) || key === '' ? value : undefined;
       if (Array.isArray(value)) return value.length === 0 ? undefined : value.map((each) => plain(each, path) ?? {});
