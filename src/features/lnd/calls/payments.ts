@@ -154,9 +154,11 @@ function find(call: Call, hash: string): PaymentRecord {
     if ((ownOf(call) ?? payment.tokenId) === payment.tokenId) return payment;
     throw failure('permission denied: another token has made this payment');
   } catch (error) {
-    throw error instanceof RunnelError && error.code === 'payment_unknown'
-      ? notFound("payment isn't initiated")
-      : error;
+    if (!(error instanceof RunnelError) || error.code !== 'payment_unknown') throw error;
+    for (const { lifecycle, data } of call.node.channels.all())
+      if (lifecycle === 'fallenBehind' || data.isRecovered)
+        throw failure('the node has lost data, so the payment may be in flight on a channel that is not yet closed');
+    throw notFound("payment isn't initiated");
   }
 }
 
