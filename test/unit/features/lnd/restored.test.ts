@@ -16,7 +16,9 @@ test('a restored node does not call a payment unknown whose HTLC is still in fli
   const { invoice, paymentHash } = await mesh.node('bob').holdinvoice({ amountMsat: 5_000_000n });
   await alice.stream(Router.method.sendPaymentV2, { paymentRequest: invoice }).next();
   await mesh.kill('alice');
-  host.simulated('alice').loseData();
+  const simulated = host.simulated('alice');
+  simulated.recovery = { backup: simulated.backup! };
+  simulated.loseData();
   await mesh.restart('alice');
   await mesh.node('alice').connect({ nodeId: mesh.node('bob').nodeId });
   await mesh.wait(60_000);
