@@ -216,7 +216,7 @@ describe.skipIf(lncli === undefined)('lncli', { timeout: TIMEOUT_MS }, () => {
       return (await mesh.node('carol').pay({ invoice })).status;
     };
     await expect.poll(across, PATIENCE).toBe('succeeded');
-    await until(['fwdinghistory', '--end_time', 2 ** 32], (answer) => answer.forwarding_events.length === 1);
+    await until(['fwdinghistory'], (answer) => answer.forwarding_events.length === 1);
     await both(() => ['fwdinghistory']);
     const totals = async (own: Side, other: Side, ...ways: string[]): Promise<string[]> => {
       const { channels } = await run(own, 'listchannels', '--peer', other.id);

@@ -2,9 +2,14 @@
 import { formatScid, parseScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../protocols/units.ts';
+import type { Node } from '../../node/node.ts';
 import { failure } from './status.ts';
 
-export const DEFAULT_FINAL_CLTV_DELTA = 80;
+export const MAX_CLTV_DELTA = 1_032;
+
+/** As in lnd, the final CLTV delta of invoices and routes defaults to the delta with which the node forwards. */
+export const defaultFinalDelta = ({ options }: Node): number =>
+  Math.min(options.forwardingPolicy.cltvExpiryDelta, MAX_CLTV_DELTA);
 
 /** lnd writes a short channel id as one number, which is 0 for a channel that has none. */
 export const chanIdOf = (shortChannelId: string | undefined): bigint =>

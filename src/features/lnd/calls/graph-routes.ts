@@ -19,7 +19,7 @@ import { edgeOf, edgesAt, policyFrom, vertexOf, type Edge } from '../graph-view.
 import { unary, type Served } from '../method.ts';
 import { recordsOf, routeOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, DEFAULT_FINAL_CLTV_DELTA, shortChannelIdOf } from '../values.ts';
+import { amountOf, defaultFinalDelta, shortChannelIdOf } from '../values.ts';
 
 function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
   const { case: kind, value = 0n } = feeLimit?.limit ?? {};
@@ -103,7 +103,7 @@ export const routeCalls: readonly Served[] = [
         throw unsupported('source_pub_key', 'a route begins at this node');
       const amountMsat = amountOf(query.amt, query.amtMsat);
       const payee = vertexOf(query.pubKey);
-      const finalCltvDelta = query.finalCltvDelta || DEFAULT_FINAL_CLTV_DELTA;
+      const finalCltvDelta = query.finalCltvDelta || defaultFinalDelta(node);
       const cltvLimit = query.cltvLimit || MAX_HTLC_CLTV;
       if (cltvLimit > MAX_HTLC_CLTV)
         throw failure(`total time lock of ${cltvLimit} exceeds max allowed ${MAX_HTLC_CLTV}`);
@@ -159,7 +159,7 @@ export const routeCalls: readonly Served[] = [
       const steering = steeringVia(node, [leaving ? shortChannelIdOf(outgoingChanId) : first, ...hops.slice(1)]);
       const route = search(node, {
         ...node.payments.routeRequestFor({ nodeId: payee, amountMsat: amtMsat, maxFeeMsat: MAX_MSAT }),
-        finalCltvDelta: finalCltvDelta || DEFAULT_FINAL_CLTV_DELTA,
+        finalCltvDelta: finalCltvDelta || defaultFinalDelta(node),
         weights: weightsOf(node, 0, false),
         steering,
       });

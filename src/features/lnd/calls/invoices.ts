@@ -17,7 +17,7 @@ import { allowOnly } from '../fields.ts';
 import { hintTextsOf, lndHintsOf } from '../hints.ts';
 import { unary, type Call, type Served } from '../method.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, DEFAULT_FINAL_CLTV_DELTA, hashIn } from '../values.ts';
+import { amountOf, defaultFinalDelta, hashIn, MAX_CLTV_DELTA } from '../values.ts';
 import { invoiceReadCalls, UNKNOWN_INVOICE } from './invoices-reads.ts';
 
 const TERMS = [
@@ -32,7 +32,7 @@ const TERMS = [
 ] as const;
 
 const DAY_SECONDS = 86_400;
-const [MIN_CLTV_DELTA, MAX_CLTV_DELTA] = [24n, 1_032n];
+const MIN_CLTV_DELTA = 24n;
 const ALREADY_SETTLED = 'invoice already settled';
 
 type Asked = Pick<Invoice, (typeof TERMS)[number]> & Partial<Pick<Invoice, 'isAmp' | 'isBlinded'>>;
@@ -53,7 +53,7 @@ function termsOf(request: Asked, call: Call): Terms {
     expirySeconds: expiry > 0n ? Number(expiry) : (request.isAmp === true ? 30 : 1) * DAY_SECONDS,
     ...(amountMsat > 0n && { amountMsat: String(amountMsat) }),
     ...(descriptionHash.length > 0 && { descriptionHash: hexOf(descriptionHash) }),
-    finalCltvDelta: Number(cltvExpiry) || DEFAULT_FINAL_CLTV_DELTA,
+    finalCltvDelta: Number(cltvExpiry) || defaultFinalDelta(call.node),
     ...(routeHints && { routeHints }),
   };
 }
