@@ -6,7 +6,7 @@ import type { CommitmentHtlc } from '../../../machines/commitment/spec.ts';
 import { maxOf, minOf, sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** The weights of a signed commitment without outputs, and of each kind of output (BOLT 3, "Expected Weights"). */
+/** The weights of a commitment without outputs, and of each kind of output (BOLT 3, "Appendix A: Expected Weights"). */
 const WEIGHT = { base: 428, p2wsh: 172, p2wpkh: 124, sharedAnchor: 52 } as const;
 
 export interface Figures {

@@ -18,7 +18,6 @@ Module._load = (name, ...rest) => (name === 'ln-docker-daemons' ? module.exports
 // grpc-js must not ask a DNS server for the service configuration of `localhost`.
 dns.promises.resolveTxt = async () => [];
 
-
 const waiting = new Map();
 let numAsked = 0;
 process.on('message', ({ id, result, error }) => {
@@ -46,7 +45,7 @@ const refusals = new Set();
 /** The files retry whatever fails, so a file that times out shows its cause only in these lines. */
 function printRefusal(path, { code, details }) {
   const line = `# ${path}: ${details}`;
-  if (code > 1 && !refusals.has(line)) console.log(line);
+  if (code > 1 && !refusals.has(line)) process.stdout.write(`${line}\n`);
   refusals.add(line);
 }
 

@@ -128,8 +128,13 @@ it("is the only way out for the adapters, apart from the owner's bitcoind, Postg
   // This speaks HTTP over a socket that it gets from the dialer.
   const overDialer = 'tcp/http.ts';
   for (const mark of ['.dial(', 'createConnection']) expect(textOf(overDialer)).toContain(mark);
+  // These only accept connections.
+  const servers = ['lnd/grpc.ts', 'lnd/server.ts'];
+  for (const name of servers) expect(textOf(name)).not.toMatch(/\b(connect|createConnection|fetch)\b|node:(dgram|dns)/);
   // Three of these ask the system's resolvers. The tests of each show that it does not in Tor's strict mode.
-  expect(files.filter((name) => wayOut.test(textOf(name)) && name !== overDialer).toSorted()).toEqual([
+  expect(
+    files.filter((name) => wayOut.test(textOf(name)) && ![overDialer, ...servers].includes(name)).toSorted(),
+  ).toEqual([
     'bitcoin-p2p/tcp-transport.ts',
     'bitcoind/block-notices.ts',
     'bitcoind/rpc.ts',
