@@ -42,7 +42,7 @@ describeInBrowser('the pictures of the charts', () => {
     await page.getByText('give up', { exact: true }).last().hover();
     expect(await styleOf('.edge:hover .wire', 'strokeWidth')).toBe('2.6px');
     expect(await page.locator('.edge:hover title').textContent()).toMatch(
-      /^(?:giveUp \[\w+\] \/ \w+\n){3}giveUp \/ \w/,
+      /^cancel \[isNothingOut\] \/ noteCanceled\n(?:giveUp \[\w+\] \/ \w+\n){3}giveUp \/ \w/,
     );
   });
 
