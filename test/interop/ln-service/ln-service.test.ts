@@ -9,7 +9,7 @@ const QUICK = [
   'integration/get_channel',
   'invoicesrpc-integration/settle_invoice',
   'routerrpc-integration/multipath_payment',
-  'routerrpc-integration/route_from_channels_simple',
+  'routerrpc-integration/subscribe_to_payments',
 ];
 
 const lines = readFileSync(new URL('files.txt', import.meta.url), 'utf8').matchAll(
