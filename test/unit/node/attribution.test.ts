@@ -106,13 +106,7 @@ describe('attribution data', () => {
     const { passFailure } = HtlcResponder.prototype;
     const spy = vi.spyOn(HtlcResponder.prototype, 'passFailure');
     onTestFinished(() => spy.mockRestore());
-    spy.mockImplementationOnce(passFailure).mockImplementationOnce(function (
-      this: HtlcResponder,
-      htlc,
-      secret,
-      packet,
-      data,
-    ) {
+    spy.mockImplementationOnce(function (this: HtlcResponder, htlc, secret, packet, data) {
       passFailure.call(this, htlc, secret, packet.toReversed(), data);
     });
     await mesh.outcome(dave.node.payments.cancelInvoice(paymentHash));
