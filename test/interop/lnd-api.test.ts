@@ -20,8 +20,8 @@ const sectionOf = (title: string): string => page.split(/^#+ /m).find((section) 
 const codeIn = (text: string): string[] => [...text.matchAll(/`(.+?)`/g)].map(([, code]) => code!);
 
 /** A row names calls or single steps, or none for all calls, and fields at any depth. */
-const allowed = [...sectionOf('Differences from lnd').matchAll(/^\| (.*?) \| (`.*?`) \|/gm)].flatMap(([, steps, fields]) =>
-  codeIn(fields!).map((field) => ({ steps: codeIn(steps!), field })),
+const allowed = [...sectionOf('Differences from lnd').matchAll(/^\| (.*?) \| (`.*?`) \|/gm)].flatMap(
+  ([, steps, fields]) => codeIn(fields!).map((field) => ({ steps: codeIn(steps!), field })),
 );
 const allows = ({ steps, field }: (typeof allowed)[number], difference: Difference): boolean =>
   (steps.length === 0 || steps.some((step) => `${difference.step}:`.startsWith(`${step}:`))) &&
@@ -39,13 +39,17 @@ async function answersOf(pair: Pair): Promise<Steps> {
   }
 }
 
-it.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd answers as recorded', { timeout: 600_000 }, async () => {
-  compilePrograms();
-  const steps = await answersOf(await startLndPair(lnd.path!));
-  const lines = Object.entries(steps).map(([step, answer]) => `${JSON.stringify(step)}: ${JSON.stringify(answer)}`);
-  if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);
-  expect(unexplained(differences(recorded(), steps))).toEqual([]);
-});
+it.skipIf(lnd.path === undefined || bitcoind === undefined)(
+  'lnd answers as recorded',
+  { timeout: 600_000 },
+  async () => {
+    compilePrograms();
+    const steps = await answersOf(await startLndPair(lnd.path!));
+    const lines = Object.entries(steps).map(([step, answer]) => `${JSON.stringify(step)}: ${JSON.stringify(answer)}`);
+    if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);
+    expect(unexplained(differences(recorded(), steps))).toEqual([]);
+  },
+);
 
 it('Runnel answers as lnd does, except as the reference says', { timeout: 300_000 }, async () => {
   const found = differences(recorded(), await answersOf(await startRunnelPair()));

@@ -143,8 +143,7 @@ class Script {
     await log.call(alice, L.channelBalance, 'of the opener');
     await log.call(alice, L.getInfo, 'with a channel');
     await log.call(alice, L.listPeers, 'one');
-    log.add(
-      'SubscribeChannelEvents: an opening', { order: events.messages.map(({ channel }) => channel.case) });
+    log.add('SubscribeChannelEvents: an opening', { order: events.messages.map(({ channel }) => channel.case) });
   }
 
   async invoices(): Promise<void> {
@@ -338,13 +337,22 @@ class Script {
     const indexes = [0n, ...(await this.#alice.call(L.listPayments, all)).payments.map((each) => each.paymentIndex)];
     const pages = { all: [0, 0n, false], 'a page': [2, 3n, false], reversed: [6, 3n, true] } as const;
     for (const [title, [offset, max, reversed]] of Object.entries(pages)) {
-      const invoices = await this.#bob.call(L.listInvoices, { indexOffset: BigInt(offset), reversed, numMaxInvoices: max });
+      const invoices = await this.#bob.call(L.listInvoices, {
+        indexOffset: BigInt(offset),
+        reversed,
+        numMaxInvoices: max,
+      });
       this.log.add(`ListInvoices: ${title}`, {
-        listed: invoices.invoices.map((each) => `${hexOf(each.rHash)} ${each.state} ${each.addIndex} ${each.settleIndex}`),
+        listed: invoices.invoices.map(
+          (each) => `${hexOf(each.rHash)} ${each.state} ${each.addIndex} ${each.settleIndex}`,
+        ),
         offsets: `${invoices.firstIndexOffset} ${invoices.lastIndexOffset}`,
       });
       const page = { ...all, includeIncomplete: max > 0n, indexOffset: indexes[offset]!, reversed, maxPayments: max };
-      const { payments, firstIndexOffset, lastIndexOffset, totalNumPayments } = await this.#alice.call(L.listPayments, page);
+      const { payments, firstIndexOffset, lastIndexOffset, totalNumPayments } = await this.#alice.call(
+        L.listPayments,
+        page,
+      );
       this.log.add(`ListPayments: ${title}`, {
         listed: payments.map(({ paymentHash, status }) => `${paymentHash} ${status}`),
         offsets: `${indexes.indexOf(firstIndexOffset)} ${indexes.indexOf(lastIndexOffset)} of ${totalNumPayments}`,
