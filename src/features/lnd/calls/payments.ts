@@ -8,10 +8,12 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { Lightning, type PaymentSchema } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
+import { matchesState } from 'xstate';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { Output } from '../../../api/contract.ts';
 import { isAllowed } from '../../../api/rights.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import type { Node } from '../../../node/node.ts';
 import { noteFailure } from '../failed-hops.ts';
@@ -128,7 +130,7 @@ async function start<Begun extends Output<'pay'>>(node: Node, hash = '', begin: 
     const { code, message, details } = error;
     if (code === 'payment_in_flight') throw new StatusError(Code.alreadyExists, 'payment is in transition');
     if (code === 'payment_archived' || code === 'already_paid') throw alreadyPaid();
-    if (code === 'preimage_used' && /succeeded before/.test(message)) throw alreadyPaid();
+    if (code === 'preimage_used' && details.hasSucceeded === true) throw alreadyPaid();
     if (code === 'budget_exceeded') throw new StatusError(Code.permissionDenied, message);
     if (code !== 'invoice_expired' || typeof details.expiresAtMs !== 'number') throw error;
     throw failure(`invoice expired. Valid until ${new Date(details.expiresAtMs).toISOString()}`);
@@ -148,6 +150,9 @@ function cancelOnHangup({ node, hangup }: Call, hash: string): void {
   else hangup.listeners.add(cancel);
 }
 
+const mayHaveUnknownHtlcs = ({ value: { lifecycle }, data }: LiveChannel): boolean =>
+  data.isRecovered || lifecycle === 'fallenBehind' || matchesState({ closing: 'ahead' }, lifecycle);
+
 function find(call: Call, hash: string): PaymentRecord {
   try {
     const payment = call.node.payments.getPayment(bytesOf(hash));
@@ -155,9 +160,8 @@ function find(call: Call, hash: string): PaymentRecord {
     throw failure('permission denied: another token has made this payment');
   } catch (error) {
     if (!(error instanceof RunnelError) || error.code !== 'payment_unknown') throw error;
-    for (const { lifecycle, data } of call.node.channels.all())
-      if (lifecycle === 'fallenBehind' || data.isRecovered)
-        throw failure('the node has lost data, so the payment may be in flight on a channel that is not yet closed');
+    if ([...call.node.channels.all()].some(mayHaveUnknownHtlcs))
+      throw failure('the node has lost data, so the payment may be in flight on a channel that is not yet closed');
     throw notFound("payment isn't initiated");
   }
 }

@@ -122,7 +122,9 @@ export class PaymentStarter {
     if (earlier !== undefined) return earlier;
     const plan = planKeysend(request, randomBytes, actors.moment());
     if (request.preimage !== undefined && actors.payments.stateOf(plan.paymentHash) === 'succeeded')
-      throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
+      throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before', {
+        hasSucceeded: true,
+      });
     // The payee would learn the preimage, and could keep the invoice's payment if that passes through its node.
     const status = request.preimage === undefined ? undefined : actors.invoices.get(plan.paymentHash)?.status;
     if (status === 'open' || status === 'accepted')
