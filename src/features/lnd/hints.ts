@@ -1,8 +1,8 @@
 /** Converts route hints between lnd's messages and Runnel's forms. */
 import type { HopHint } from 'lightning/generated/lightning_pb.js';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
-import { shortChannelIdOf } from './values.ts';
 
 interface LndHint {
   hopHints: Omit<HopHint, `$${string}`>[];
@@ -22,7 +22,7 @@ export const hintTextsOf = (hints: readonly LndHint[]): string[] =>
   hints.map(({ hopHints }) =>
     hopHints
       .map(({ nodeId, chanId, feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta }) =>
-        [nodeId, shortChannelIdOf(chanId), feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta].join(':'),
+        [nodeId, formatScid(chanId), feeBaseMsat, feeProportionalMillionths, cltvExpiryDelta].join(':'),
       )
       .join('+'),
   );

@@ -11,6 +11,7 @@ import { decodeMacaroon, isMacaroonOf } from '../../../protocols/http402/macaroo
 import { rights, type Right } from '../../api/rights.ts';
 import type { NewToken } from '../../api/tokens/token-store.ts';
 import type { Token } from '../../api/tokens/token.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Node } from '../../node/node.ts';
 import { ALL_PERMISSIONS, ID_VERSION, mint, OWNER_ID } from './macaroon-format.ts';
 import { ENTITIES, type Permission } from './method.ts';
@@ -40,7 +41,7 @@ export interface Claim {
 export class Macaroons {
   readonly #node: Pick<Node, 'tokens' | 'options'>;
   readonly #ownerKey: Uint8Array | undefined;
-  readonly #verified = new Map<string, Claim>();
+  readonly #verified = new BoundedMap<string, Claim>(MAX_REMEMBERED);
 
   constructor(node: Pick<Node, 'tokens' | 'options'>, ownerKey?: Uint8Array) {
     this.#node = node;
@@ -79,7 +80,6 @@ export class Macaroons {
       permissions: new Set(id.ops.flatMap(({ entity, actions }) => actions.map((action) => `${entity}:${action}`))),
       caveats: macaroon.caveats.map((caveat) => toString(caveat)),
     };
-    if (this.#verified.size >= MAX_REMEMBERED) this.#verified.clear();
     this.#verified.set(hex, claim);
     return claim;
   }

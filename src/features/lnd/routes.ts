@@ -3,6 +3,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { HopSchema, RouteSchema, type Hop, type Route } from 'lightning/generated/lightning_pb.js';
 import type { z } from 'zod';
 import { inboundIdOf, ownIdOf } from '../../../machines/channel/announcement/short-ids.ts';
+import { formatScid, parseScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { ownChannel } from '../../api/answers/payments/steering.ts';
@@ -11,7 +12,6 @@ import type { Node } from '../../node/node.ts';
 import { allowOnly } from './fields.ts';
 import { edgeOf, listedIdOf } from './graph-view.ts';
 import { failure, unsupported } from './status.ts';
-import { chanIdOf, shortChannelIdOf } from './values.ts';
 
 type RouteView = Output<'payment'>['attempts'][number]['route'];
 type SendRoute = z.input<CoreContract['sendroute']['input']>;
@@ -23,7 +23,7 @@ const MIN_CUSTOM_TYPE = 65_536n;
 /** Our channels have their listed ids. A blinded path appears as its introduction node, with the fee of all of it. */
 export function routeOf(node: Node, route: RouteView, final: FinalRecords = {}): MessageInitShape<typeof RouteSchema> {
   const hops = route.hops.map(({ nodeId, shortChannelId, amountMsat, feeMsat, cltvExpiry }, index) => {
-    const [next, id] = [route.hops[index + 1], chanIdOf(shortChannelId)];
+    const [next, id] = [route.hops[index + 1], parseScid(shortChannelId)];
     const before = nodeId === node.nodeId ? node.channels.ofPeer(route.hops[index - 1]?.nodeId ?? '') : [];
     const own = index === 0 ? ownChannel(node, id) : before.find((channel) => inboundIdOf(channel) === id);
     return {
@@ -76,7 +76,7 @@ export function givenRouteOf(
     const nodeId = hop.pubKey === '' ? otherEndOf(node, hop.chanId, from) : hop.pubKey.toLowerCase();
     const own = from === node.nodeId || nodeId === node.nodeId ? ownChannel(node, hop.chanId) : undefined;
     const id = own && (from === node.nodeId ? ownIdOf(own.data) : inboundIdOf(own));
-    const shortChannelId = shortChannelIdOf(id ?? hop.chanId);
+    const shortChannelId = formatScid(id ?? hop.chanId);
     const given = { nodeId, shortChannelId, amountMsat: `${amountMsat}`, cltvExpiry };
     [from, amountMsat, cltvExpiry] = [nodeId, hop.amtToForwardMsat, hop.expiry];
     return given;

@@ -1,5 +1,4 @@
 /** Converts between the forms in which lnd and Runnel write the same value. */
-import { formatScid, parseScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import type { Node } from '../../node/node.ts';
@@ -10,12 +9,6 @@ export const MAX_CLTV_DELTA = 1_032;
 /** As in lnd, the final CLTV delta of invoices and routes defaults to the delta with which the node forwards. */
 export const defaultFinalDelta = ({ options }: Node): number =>
   Math.min(options.forwardingPolicy.cltvExpiryDelta, MAX_CLTV_DELTA);
-
-/** lnd writes a short channel id as one number, which is 0 for a channel that has none. */
-export const chanIdOf = (shortChannelId: string | undefined): bigint =>
-  shortChannelId === undefined ? 0n : parseScid(shortChannelId);
-
-export const shortChannelIdOf = (chanId: bigint): string => formatScid(chanId);
 
 export const networkOf = (chainName: string): string => ({ main: 'mainnet', test: 'testnet' })[chainName] ?? chainName;
 

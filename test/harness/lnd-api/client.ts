@@ -1,5 +1,5 @@
-import type { IncomingMessage } from 'node:http';
 /** A small client of lnd's gRPC and REST, which shows codes and fields as they are on the wire. It works with lnd too. */
+import type { IncomingMessage } from 'node:http';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import { request as httpsRequest } from 'node:https';
 import {

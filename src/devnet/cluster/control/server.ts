@@ -1,9 +1,9 @@
+/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isAbsolute } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { z } from 'zod';
-/** Starts the cluster's control server on 127.0.0.1, with one dashboard and one API for the whole mesh. */
 import { ApiError } from '../../../api/errors.ts';
 import type { Logger } from '../../../common/logging.ts';
 import { addDashboard } from '../../../daemon/http/dashboard-files.ts';

@@ -3,6 +3,7 @@ import { Lightning, type FeeLimit, type NodePair } from 'lightning/generated/lig
 import { Router } from 'lightning/generated/router_pb.js';
 import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { minOf, MAX_MSAT, toMsat, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import { routeView } from '../../../api/answers/payments/payment-views.ts';
 import { readRecord } from '../../../api/answers/payments/record-views.ts';
@@ -19,7 +20,7 @@ import { edgeOf, edgesAt, policyFrom, vertexOf, type Edge } from '../graph-view.
 import { unary, type Served } from '../method.ts';
 import { recordsOf, routeOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, defaultFinalDelta, shortChannelIdOf } from '../values.ts';
+import { amountOf, defaultFinalDelta } from '../values.ts';
 
 function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
   const { case: kind, value = 0n } = feeLimit?.limit ?? {};
@@ -156,7 +157,7 @@ export const routeCalls: readonly Served[] = [
       if (index !== -1) throw noChannel(index);
       const leaving = outgoingChanId === 0n ? undefined : edgeOf(node, outgoingChanId);
       if (outgoingChanId !== 0n && leaving?.own?.nodeId !== first) throw noChannel(0);
-      const steering = steeringVia(node, [leaving ? shortChannelIdOf(outgoingChanId) : first, ...hops.slice(1)]);
+      const steering = steeringVia(node, [leaving ? formatScid(outgoingChanId) : first, ...hops.slice(1)]);
       const route = search(node, {
         ...node.payments.routeRequestFor({ nodeId: payee, amountMsat: amtMsat, maxFeeMsat: MAX_MSAT }),
         finalCltvDelta: finalCltvDelta || defaultFinalDelta(node),

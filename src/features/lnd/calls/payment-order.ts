@@ -3,7 +3,9 @@ import { FeatureBit } from 'lightning/generated/lightning_pb.js';
 import type { SendPaymentRequest } from 'lightning/generated/router_pb.js';
 import { equals } from 'uint8arrays';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { KEYSEND_TYPE } from '../../../../protocols/onion/payload.ts';
 import { MAX_MSAT, maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
 import { requiresFeature } from '../../../../protocols/wire/features.ts';
 import type { Output } from '../../../api/contract.ts';
@@ -13,7 +15,7 @@ import { hintTextsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
 import { recordsOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, hashIn, hexIfSet, shortChannelIdOf } from '../values.ts';
+import { amountOf, hashIn, hexIfSet } from '../values.ts';
 import { weightsOf } from './graph-routes.ts';
 
 export const ORDER_FIELDS = [
@@ -32,8 +34,6 @@ export interface Order {
   begin(): Promise<Output<'pay'>>;
 }
 
-/** bLIP 3: this record carries the preimage of a keysend payment. */
-const KEYSEND = '5482373484';
 const MAX_TIMEOUT_SECONDS = 240;
 const SPLITTING = [FeatureBit.MPP_REQ, FeatureBit.MPP_OPT, FeatureBit.AMP_REQ, FeatureBit.AMP_OPT];
 
@@ -86,7 +86,7 @@ function withoutInvoice(request: Request, call: Call): Order {
   if (dest.length !== 33) throw failure(`invalid vertex length of ${dest.length}, want 33`);
   const amountMsat = amountOf(request.amt, request.amtMsat);
   if (amountMsat === 0n) throw failure('amount must be specified');
-  const { [KEYSEND]: preimage, ...others } = customRecords;
+  const { [String(KEYSEND_TYPE)]: preimage, ...others } = customRecords;
   const input = {
     nodeId: hexOf(dest),
     amountMsat: `${amountMsat}`,
@@ -130,7 +130,7 @@ function termsOf(request: Request, payee: string, amountMsat: Msat, call: Call) 
     maxCltvExpiryDelta: cltvLimit || undefined,
     timeoutSeconds: Math.min(timeoutSeconds, MAX_TIMEOUT_SECONDS) || undefined,
     maxParts: Math.min(maxParts, MAX_PARTS) || undefined,
-    firstChannels: ifAny(request.outgoingChanIds.map(shortChannelIdOf)),
+    firstChannels: ifAny(request.outgoingChanIds.map(formatScid)),
     lastHop: hexIfSet(request.lastHopPubkey),
     routeHints: ifAny(hintTextsOf(request.routeHints)),
   };

@@ -1,3 +1,4 @@
+/** Uses the on-chain wallet, shows its history, and signs messages with the node's key. */
 import type { MessageInitShape as Init } from '@bufbuild/protobuf';
 import * as pb from 'lightning/generated/lightning_pb.js';
 import { WalletKit } from 'lightning/generated/walletkit_pb.js';
@@ -11,7 +12,6 @@ import type { Movement } from '../../../bitcoin/wallet/history.ts';
 import { STEPS_PER_SLICE } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
 import { stream, unary, type Served } from '../method.ts';
-/** Uses the on-chain wallet, shows its history, and signs messages with the node's key. */
 import { bursts } from '../serving/event-feeds.ts';
 import { failure, unsupported } from '../status.ts';
 import { secondsOf } from '../values.ts';
