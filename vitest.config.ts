@@ -1,11 +1,8 @@
 import { defineConfig } from 'vitest/config';
+import { isolated } from './test/harness/isolated-files.ts';
 import { LongestFirst } from './test/harness/longest-first.ts';
 
-/**
- * These files each get a process of their own. LDK's library may be loaded only once in a process. The test of BOLT 3's
- * keys resets the modules, after which other files would meet two copies of a class.
- */
-const isolated = ['test/interop/**/*.test.ts', 'test/vectors/bolt03-keys.test.ts'];
+const notIsolated = isolated.map((file) => `!${file}`);
 
 /** The variables run the same tests on a real bitcoind, with light nodes, or on a cluster mempool: see these files. */
 const setupFiles = [
@@ -42,7 +39,7 @@ export default defineConfig({
         // An `exclude` of its own would make the project ignore that of the command line.
         test: {
           name: 'runnel',
-          include: ['test/**/*.test.ts', '!test/e2e/**', ...isolated.map((files) => `!${files}`)],
+          include: ['test/**/*.test.ts', '!test/{e2e,interop}/**', ...notIsolated],
           isolate: false,
           // Node.js loads the modules itself. Vite's runner would reach every imported name through a getter.
           experimental: { viteModuleRunner: false, nodeLoader: false },
@@ -51,7 +48,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'e2e', include: ['test/e2e/**/*.test.ts'], isolate: false, setupFiles },
+        test: { name: 'e2e', include: ['test/{e2e,interop}/**/*.test.ts', ...notIsolated], isolate: false, setupFiles },
       },
       {
         extends: true,
