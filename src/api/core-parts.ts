@@ -8,6 +8,7 @@ import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
 import type { Gate } from '../common/runtime/gate.ts';
 import type { Tasks } from '../common/runtime/tasks.ts';
+import type { PaymentsEvent, Turn } from '../common/runtime/turn.ts';
 import type { Backups } from '../lightning/backup/backups.ts';
 import type { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
@@ -77,6 +78,15 @@ export interface NodeOptions extends LightningOptions {
   readonly events: EventHub;
   /** Returns the state of Tor, if the node uses it. Its mode and addresses never change. */
   readonly tor?: (() => TorInfo) | undefined;
+  /** Only a gateway of a test network has a bridge, which connects its channels to the stand-in nodes. */
+  readonly bridge?: ((node: CoreParts) => HtlcBridge) | undefined;
+}
+
+export interface HtlcBridge {
+  /** Called once the channels are restored, and have repeated their notices. */
+  start(): void;
+  /** Sees each event before the HTLC switch, and returns true if the switch must not see it. */
+  takes(event: PaymentsEvent, turn: Turn): boolean;
 }
 
 /** The node's channels with their forwarding policies, and the source of their events. */

@@ -7,7 +7,7 @@ import { packageVersion } from '../adapters/process/version.ts';
 import { KeysError, type KeysErrorCode } from '../bitcoin/keys/errors.ts';
 import type { Logger } from '../common/logging.ts';
 import { ConfigError, loadConfig, type Config } from '../daemon/config/config.ts';
-import type { StartNode } from '../daemon/facade.ts';
+import type { Gateway, StartNode } from '../daemon/facade.ts';
 import { SystemdNotices } from '../daemon/systemd-notices.ts';
 import { fatalLine } from './fatal.ts';
 import type { Flags } from './runneld-flags.ts';
@@ -26,7 +26,7 @@ const passphraseErrors: readonly KeysErrorCode[] = [
   'empty_passphrase',
 ];
 
-export async function runDaemonProgram(readFlags: () => Flags): Promise<number> {
+export async function runDaemonProgram(readFlags: () => Flags, gateway?: Gateway): Promise<number> {
   outliveReader();
   for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
     process.on(event, (error: unknown) => {
@@ -56,8 +56,8 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
       },
     });
     const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be notified'));
-    const start: typeof startNode = async (...args) => {
-      const node = await startNode(...args).finally(fitYoungSpace);
+    const start: typeof startNode = async (...[given, log, end, files, rates]) => {
+      const node = await startNode(given, log, end, files, rates, gateway).finally(fitYoungSpace);
       optimizeWhenBusy(node.events);
       return node;
     };

@@ -1,6 +1,7 @@
 /** Describes what the daemon uses of a node: the daemon starts one and serves its API, events and metrics. */
 import type { FailoverInfo } from '../api/contract/failover.ts';
 import type { Sync } from '../api/contract/sync.ts';
+import type { NodeOptions } from '../api/core-parts.ts';
 import type { NodeEvents } from '../api/events.ts';
 import type { LightBackend } from '../bitcoin/chain/chain.ts';
 import type { Logger } from '../common/logging.ts';
@@ -58,6 +59,11 @@ export interface RecoveryFiles {
   readonly rescanGap?: number | undefined;
 }
 
+/** Makes the node a gateway of a test cluster's stand-ins. */
+export interface Gateway extends Pick<NodeOptions, 'bridge'> {
+  readonly nodeKey: Uint8Array;
+}
+
 /**
  * The type of the functions in `src/daemon/start-node.ts` and `start-tower.ts`. It resolves once the node answers its API. It rejects with a
  * `RunnelError` whose message tells the user what is wrong (a locked or damaged data folder, a wrong passphrase,
@@ -70,4 +76,5 @@ export type StartNode = (
   signal?: AbortSignal,
   recovery?: RecoveryFiles,
   appRates?: readonly RateSource[],
+  gateway?: Gateway,
 ) => Promise<RunningNode>;

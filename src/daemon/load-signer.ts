@@ -18,6 +18,7 @@ export async function loadSigner(
   { seedWords, backup }: RecoveryFiles,
   logger: Logger,
   beforeSeed: () => Promise<void>,
+  nodeKey?: Uint8Array,
 ): Promise<{
   readonly signer: Signer;
   readonly origin: 'new' | 'found' | 'restored';
@@ -51,5 +52,9 @@ export async function loadSigner(
     });
   }
   const origin = words !== undefined ? 'restored' : isAbsent ? 'new' : 'found';
-  return { signer: createSigner(seedFromMnemonic(mnemonic), network), origin, birthHeight: written?.birthHeight };
+  return {
+    signer: createSigner(seedFromMnemonic(mnemonic), network, nodeKey),
+    origin,
+    birthHeight: written?.birthHeight,
+  };
 }

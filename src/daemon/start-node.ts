@@ -6,6 +6,7 @@ import { LightningNetwork } from '../adapters/bolt8/lightning-network.ts';
 import { DnsSources } from '../adapters/dns-seeds/dns-sources.ts';
 import { archiveFilesIn } from '../adapters/files/archive-files.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
+import { readFileBytes } from '../adapters/files/read-file.ts';
 import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
 import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
 import { systemResolvers } from '../adapters/lightning-address/dns/system-resolvers.ts';
@@ -58,6 +59,8 @@ import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
 
+const MAX_GRAPH_BYTES = 2 ** 29;
+
 /** A daemon with a log holds these across the times in which it leads, and lends them to each node that it starts. */
 export interface Lent {
   readonly database: Database;
@@ -77,7 +80,7 @@ export const startNode: StartNode = async (...start) => {
 
 async function startWith(
   lent: Lent | undefined,
-  ...[config, logger, signal, files = {}, appRates = []]: Parameters<StartNode>
+  ...[config, logger, signal, files = {}, appRates = [], gateway]: Parameters<StartNode>
 ): Promise<RunningNode> {
   let node: Node | undefined;
   if (!config.tower.enabled) mindTower(config, logger);
@@ -104,7 +107,8 @@ async function startWith(
       (await import('./light-connection.ts')).connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
-    const loaded = lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed()));
+    const loaded =
+      lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed(), gateway?.nodeKey));
     const { signer } = loaded;
     const { database, gate, repaired } = storageOf(hexOf(signer.node.nodeId));
     const origin = originOfSeed(database, signer.node.nodeId, loaded.origin);
@@ -167,6 +171,9 @@ async function startWith(
       network,
       peerTiming: spreadRetries(mesh.nodeId),
       peerSources: publicNetwork && new DnsSources(publicNetwork, dialer),
+      givenGraph:
+        config.givenGraphFile === undefined ? undefined : readFileBytes(config.givenGraphFile, MAX_GRAPH_BYTES),
+      bridge: gateway?.bridge,
       towerTransport: new TcpTowerTransport(systemClock, dialer),
       nostr: nostrOf(config, dialer),
       sendWebhook: httpSender({ dialer }),

@@ -50,6 +50,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly network: Network;
   /** The sources for discovering gossip peers. If omitted, discovery is disabled. */
   readonly peerSources?: PeerSources | undefined;
+  /** For test networks: channels that the node routes over without any gossip, as `encodeGivenGraph` returns them. */
+  readonly givenGraph?: Uint8Array | undefined;
   readonly towerTransport: TowerTransport;
   /** Loads the script interpreter that verifies test penalties from the owner's tower. */
   readonly loadScriptVerifier: () => Promise<ScriptVerifier>;

@@ -29,6 +29,7 @@ import type { NetworkHandlers } from '../lightning/network/network.ts';
 import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
 import type { StreamListener } from '../lightning/streams/streams.ts';
+import { overriding } from './gate/overriding.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** Returns the handlers that perform the channels' effects after a turn. */
@@ -187,11 +188,16 @@ export function streamListener({ onchainResolver, backups, peerStreams, options 
 
 /** Returns the dispatcher's handlers: the components that take part in every turn, and the callbacks for failures. */
 export function turnHandlers(parts: NodeParts): TurnHandlers {
-  const { channels, payments, feed, streams, backups, onchainResolver, opener, accepter, dispatcher } = parts;
+  const { channels, payments, feed, streams, backups, onchainResolver, opener, accepter, dispatcher, bridge } = parts;
   const { logger, onFatal } = parts.options;
   return {
     channels,
-    payments,
+    payments:
+      bridge === undefined
+        ? payments
+        : overriding(payments, {
+            handle: (event, turn) => void (bridge.takes(event, turn) || payments.handle(event, turn)),
+          }),
     // `moneyFeed`, the log of money events, must come last in this list, because it records the changes that the other
     // components have written.
     others: [

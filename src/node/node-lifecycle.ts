@@ -73,6 +73,7 @@ export class NodeLifecycle {
     // Resume announcing our node (`node_announcement`) only after the `restored` events above are committed. Until
     // then, the announcer does not know our channels.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
+    this.#parts.bridge?.start();
     void backups.reachPeers();
     compactOldRows(options.database, this.#parts.tasks, options.logger);
   }

@@ -1,7 +1,8 @@
-import type { CoreParts } from '../api/core-parts.ts';
+import type { CoreParts, HtlcBridge } from '../api/core-parts.ts';
 import type { AnyFeature } from './feature.ts';
 
 export interface NodeParts extends CoreParts {
   /** The running features, keyed by name. They are added after all core components have been created. */
   readonly features: Readonly<Record<string, ReturnType<AnyFeature['create']>>>;
+  bridge?: HtlcBridge | undefined;
 }

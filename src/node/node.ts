@@ -185,6 +185,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
     ...streams,
     ...peerStreams,
   };
+  parts.bridge = options.bridge?.(parts);
   const node: Node = Object.assign(new NodeLifecycle(parts), parts);
   addFeatures(node, features);
   payments.inTurnApi.held.holder = slots.forwardHolder;

@@ -1,4 +1,3 @@
-import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
@@ -7,6 +6,7 @@ import { knownNode } from '../../lightning/gossip/known-node.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { policyView } from './channels/policy-view.ts';
+import { aliasOf } from './channels/shown-channel.ts';
 import { findNode } from './refs/find-node.ts';
 
 type GraphNode = Output<'graph'>['nodes'][number];
@@ -50,11 +50,12 @@ function channelView({ graph }: ApiNode, scid: bigint): GraphChannel[] {
 
 function nodeView(node: Pick<ApiNode, 'gossip'>, nodeId: NodeId): GraphNode {
   const gossip = knownNode(node.gossip.store, nodeId);
-  if (gossip === undefined) return { nodeId, addresses: [] };
-  const { alias, rgbColor, features, timestamp } = gossip.message;
+  const alias = aliasOf(node, nodeId);
+  const named = { nodeId, ...(alias !== undefined && { alias }) };
+  if (gossip === undefined) return { ...named, addresses: [] };
+  const { rgbColor, features, timestamp } = gossip.message;
   return {
-    nodeId,
-    ...(decodeAlias(alias) !== '' && { alias: decodeAlias(alias) }),
+    ...named,
     color: `#${hexOf(rgbColor)}`,
     addresses: announcedAddresses(node.gossip.store, nodeId),
     features: hexOf(features),

@@ -27,10 +27,10 @@ export type {
  * Creates the signer from a 64-byte BIP39 seed (`seedFromMnemonic`). Only the signer holds the node's secrets.
  *
  * `network` is bitcoind's name for the chain ('main', 'regtest', …). It is needed because mainnet and test networks use
- * different keys.
+ * different keys. A gateway of a test network passes the `nodeKey` of its stand-in, which replaces that of the seed.
  */
-export function createSigner(seed: Uint8Array, network: string): Signer {
-  const tree = keyTree(seed, network === 'main');
+export function createSigner(seed: Uint8Array, network: string, nodeKey?: Uint8Array): Signer {
+  const tree = { ...keyTree(seed, network === 'main'), ...(nodeKey && { nodeKey }) };
   return {
     node: nodeSigner(tree),
     onchain: onchainSigner(tree.account),

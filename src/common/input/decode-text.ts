@@ -21,7 +21,7 @@ export function decodeText(bytes: Uint8Array, what: string, advice = 'save it as
   throw refusal(`${what} is not text, or is UTF-16 without a byte-order mark: ${advice}`);
 }
 
-function markedEncoding([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+export function markedEncoding([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }

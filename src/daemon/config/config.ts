@@ -298,6 +298,8 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
       'chain.peers: regtest has no DNS seeds, so specify a Bitcoin node, such as --chain-peers 127.0.0.1:18444',
     );
   }
+  if (config.givenGraphFile !== undefined && config.network !== 'regtest')
+    problems.push('given_graph_file: a made-up graph is for regtest only');
   if (chain.signetChallenge !== undefined && config.network !== 'signet') {
     problems.push('chain.signet_challenge: this setting applies only to signet, so remove it or set network to signet');
   }

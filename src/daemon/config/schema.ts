@@ -75,6 +75,9 @@ export const configSchema = z.strictObject({
   detoursFile: file
     .optional()
     .describe("For test clusters: file that redirects this node's peer connections through a proxy"),
+  givenGraphFile: file
+    .optional()
+    .describe('For test clusters on regtest: file with the graph of the stand-in nodes, from `runnel cluster --graph`'),
   lightning: z
     .strictObject({
       listen: list(hostPort, 16, LIGHTNING_EXAMPLE)

@@ -2,6 +2,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { LoopbackRelay } from '../nostr/loopback-relay.ts';
+import type { ClusterStandIns } from '../stand-ins/cluster.ts';
+import type { NetworkPlan } from '../stand-ins/saved.ts';
 import { flagsOf } from '../topology/node-settings.ts';
 import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
@@ -34,6 +36,8 @@ export interface Cluster {
   readonly nodes: readonly NodeProcess[];
   readonly tower?: TowerProcess;
   readonly links: Links;
+  /** Present in a cluster with a graph. */
+  readonly standIns?: ClusterStandIns | undefined;
   /** With `--standby`, `daemon` follows the log of `node`, and takes over when that is gone. */
   readonly standby?: { readonly node: NodeProcess; readonly daemon: NodeProcess };
 }
@@ -66,6 +70,7 @@ export interface ClusterStart {
   readonly mempool?: MempoolKind | undefined;
   /** True to have Runnel's nodes serve lnd's API. */
   readonly lndApi?: boolean | undefined;
+  readonly network?: NetworkPlan | undefined;
   readonly onStarted?: (name: string) => void;
 }
 
@@ -78,11 +83,15 @@ export async function startCluster({
   chainBackend,
   mempool,
   lndApi = false,
+  network,
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
   const listed = layoutOf(settings).nodes;
   const foreign = implementationsOf(listed);
   const isMixed = foreign.length > 0;
+  const nodes: NodeProcess[] = [];
+  const standIns =
+    network && new (await import('../stand-ins/cluster.ts')).ClusterStandIns(network, group, state, nodes);
   const nostrRelay = await startNostrRelay(group, state);
   const [p2pPort] = await freePorts(1);
   const chain = await ChainProcess.start(group, {
@@ -135,7 +144,9 @@ export async function startCluster({
     const own = ['--nwc-relays', nostrRelay, ...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
     const servesLnd = lndApi && implementation === undefined;
     if (servesLnd) own.push(...(await lndFlagsFor(state.dataDir(name))));
-    const options = { ...optionsOf(name, ownPort), ...ports, implementation, alias, servesLnd, flags: own };
+    const gateway = standIns?.gatewayOf(given);
+    if (standIns !== undefined && gateway === undefined) own.push('--given-graph-file', standIns.graphPath);
+    const options = { ...optionsOf(name, ownPort), ...ports, implementation, gateway, alias, servesLnd, flags: own };
     const node = await NodeProcess.start(group, options);
     try {
       if (implementation === undefined) await tower?.watchFor(node);
@@ -146,7 +157,6 @@ export async function startCluster({
       throw error;
     }
   };
-  const nodes: NodeProcess[] = [];
   // Other implementations also wait while they start, so more of them fit on the cores.
   await forEachLimited(inStartOrder(listed), isMixed ? 2 * STARTS_AT_ONCE : STARTS_AT_ONCE, async ([index, node]) => {
     const port = settings.ports[index];
@@ -154,7 +164,7 @@ export async function startCluster({
     const lightningPort = settings.ports[listed.length + index] ?? 0;
     nodes[index] = await startNode(node, { port, lightningPort, apiPort: apiPorts[index] ?? 0 });
   });
-  return { chain, nodes, links: new Links(nodes), startNode, ...(tower && { tower }) };
+  return { chain, nodes, links: new Links(nodes), standIns, startNode, ...(tower && { tower }) };
 }
 
 /**

@@ -7,7 +7,7 @@ import { createClient, findApi, type Client } from '../../sdk/client/client.ts';
 import type { ChainProcess } from './chain-process.ts';
 import type { ChainBackend, Implementation } from './choices.ts';
 import { nodeLifeMachine, nodeStateOf, type NodeLifeEvent, type NodeState } from './node-life.ts';
-import { ProcessFailedError, type ManagedProcess, type ProcessGroup } from './process.ts';
+import { ProcessFailedError, type ManagedProcess, type ProcessGroup, type ProcessOptions } from './process.ts';
 import { waitUntil, WaitTimeoutError } from './wait.ts';
 
 const START_TIMEOUT_MS = 60_000;
@@ -33,6 +33,10 @@ export interface DaemonOptions {
   readonly chainPollMs?: number;
   /** With this, the process is an adapter that runs another implementation and answers Runnel's API for it. */
   readonly implementation?: Implementation | undefined;
+  /** With this, the process is the gateway of a stand-in. */
+  readonly gateway?:
+    | (Pick<ProcessOptions, 'onChannel'> & { readonly standsFor: string; readonly nodeKey: string })
+    | undefined;
 }
 
 export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOptions> {
@@ -160,7 +164,17 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
 
 function spawnDaemon(
   group: ProcessGroup,
-  { name, dataDir, logPath, apiPort, chain, chainBackend, chainPollMs = CHAIN_POLL_MS, implementation }: DaemonOptions,
+  {
+    name,
+    dataDir,
+    logPath,
+    apiPort,
+    chain,
+    chainBackend,
+    chainPollMs = CHAIN_POLL_MS,
+    implementation,
+    gateway,
+  }: DaemonOptions,
   flags: readonly string[],
 ): ManagedProcess {
   // A daemon that was killed has left its file, which could be mistaken for the new one's.
@@ -180,6 +194,10 @@ function spawnDaemon(
     ...backend,
   };
   const args = Object.entries(config).flatMap(([flag, value]) => [flag, String(value)]);
+  if (gateway !== undefined) {
+    const { nodeKey, onChannel } = gateway;
+    return group.start({ name, program: 'gateway', args: [nodeKey, ...args, ...flags], logPath, onChannel });
+  }
   const program = implementation === undefined ? 'runneld' : 'adapter';
   return group.start({ name, program, args: [...args, ...flags], logPath });
 }

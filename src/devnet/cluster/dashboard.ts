@@ -79,7 +79,16 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
     await control.heard();
     await control.mesh();
     const version = packageVersion();
-    const server = await startControlServer({ control, topology, snapshots, teaching, port, version, logger });
+    const server = await startControlServer({
+      control,
+      topology,
+      snapshots,
+      standIns: cluster.standIns,
+      teaching,
+      port,
+      version,
+      logger,
+    });
     const close = async (): Promise<void> => {
       control.close();
       await server.close();

@@ -119,6 +119,10 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
     return this.servesLnd ? readLndDetails(this.#leader.options.dataDir) : undefined;
   }
 
+  get standsFor(): string | undefined {
+    return this.options.gateway?.standsFor;
+  }
+
   /** Undefined for a node of Runnel. */
   get implementation(): Implementation | undefined {
     return this.options.implementation;

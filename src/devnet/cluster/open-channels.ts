@@ -4,8 +4,9 @@ import type { Output } from '../../sdk/client/client.ts';
 import { openTogether } from '../topology/dual-funding.ts';
 import { capitalOf, meetPeers } from '../topology/newcomers.ts';
 import { openChannel } from '../topology/open.ts';
-import { isLasting, isUsable } from '../topology/site.ts';
+import { heardBy, isLasting, isUsable } from '../topology/site.ts';
 import { depthFor, type Topology, type TopologyChannel, type TopologyNode } from '../topology/topology.ts';
+import { arcsAmong } from '../topology/ways.ts';
 import type { Cluster } from './cluster.ts';
 import { mendingGossip } from './foreign/lost-gossip.ts';
 import { fundWallets, waitForChain } from './funding.ts';
@@ -29,6 +30,8 @@ interface Link {
 export async function connectAll(cluster: Cluster, layout: Topology, say: (text: string) => void): Promise<void> {
   const edges = edgesOf(layout);
   say('connecting the nodes and opening channels');
+  // The gateways meet first, since gossip about the new channels must pass between them.
+  await connectPeers(cluster, { ...layout, nodes: layout.nodes.filter(({ standsFor }) => standsFor !== undefined) });
   const opened = await openChannels(cluster, edges, layout.nodes);
   await waitForChannels(cluster, edges);
   const kept = edges.length - opened;
@@ -116,14 +119,16 @@ export async function waitForChannels(cluster: Cluster, edges: readonly Edge[]):
  * Gossip travels between peers, so a node hears only of the part of the mesh that it has a way to.
  */
 export async function waitForGossip({ nodes }: Cluster, all: readonly Edge[]): Promise<void> {
+  const gateways = nodes.flatMap(({ standsFor }, index) => (standsFor === undefined ? [] : index));
+  const acrossGraph = arcsAmong(gateways).map(({ from, to }) => ({ opener: from, accepter: to, capacitySat: 0n }));
   const heard = nodes.map((node, index) => {
-    const part = distancesFrom(index, all, 0n);
+    const part = distancesFrom(index, [...all, ...acrossGraph], 0n);
     return { node, edges: all.filter((edge) => edge.private !== true && part.has(edge.opener)) };
   });
   const unheard = async (): Promise<string | undefined> => {
     for (const { node, edges } of heard.filter((each) => each.edges.length > 0)) {
       const withChannel = new Set(edges.flatMap(({ opener, accepter }) => [opener, accepter]));
-      const graph = await node.client.graph();
+      const graph = await heardBy(node, nodes);
       const complete = graph.channels.filter(
         ({ policy1, policy2 }) => policy1 !== undefined && policy2 !== undefined,
       ).length;

@@ -14,6 +14,7 @@ import {
 } from './choices.ts';
 import { implementationList } from './foreign/option.ts';
 import { topologies, type TopologyKind } from './topology.ts';
+import { withField } from './verbs/verb.ts';
 
 export interface ClusterOptions {
   readonly nodes: number;
@@ -26,6 +27,10 @@ export interface ClusterOptions {
   readonly file?: string;
   /** A saved mesh, whose nodes and chain the cluster begins with. */
   readonly from?: string;
+  /** `mainnet`, or a file with the graph whose nodes become stand-ins. */
+  readonly graph?: string;
+  /** The fields of the stand-ins' model, as they were typed. */
+  readonly model?: object;
   readonly seed: string;
   readonly chain: ChainKind;
   readonly chainBackend?: ChainBackend;
@@ -73,6 +78,7 @@ Examples:
   $ ${program} --liquidity              # a shop without funds buys its first channel from an LSP
   $ ${program} --from shop.mesh         # as \`runnel cluster save\` or a test has saved it
   $ ${program} --file shop.yaml         # your own nodes, channels and fees
+  $ ${program} --graph mainnet          # two nodes in a copy of the real network
   $ ${program} --chain bitcoind
   $ ${program} --nodes 20 --traffic 5   # watch it in the browser
   $ ${program} --keep ~/mesh            # the next run continues with the same nodes and channels
@@ -119,6 +125,19 @@ export function createClusterCommand(program: string): Command {
         '--from <file>',
         'Saved mesh to begin with; no payments are made unless --payments or --check is given',
       ).conflicts(['nodes', 'topology', 'file', 'with']),
+    )
+    .addOption(
+      new Option(
+        '--graph <file>',
+        'Put the nodes into a copy of a real network: mainnet, or a file from `lncli describegraph`, ' +
+          '`lightning-cli listchannels` or `runnel graph --json`',
+      ).conflicts(['topology', 'with', 'liquidity']),
+    )
+    .addOption(
+      new Option(
+        '--model <name=value>',
+        'With --graph, a distribution of the stand-in nodes, such as balances=uniform or offlineShare=5%; may be repeated',
+      ).argParser(withField),
     )
     .option(
       '--seed <text>',

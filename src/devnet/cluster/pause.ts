@@ -14,6 +14,7 @@ export const runningIn = (cluster: Cluster): string[] =>
 /** Ends the daemons, and then the chain. */
 export async function endAll(cluster: Cluster, how: 'stop' | 'kill'): Promise<void> {
   await Promise.all(daemonsOf(cluster).map((daemon) => daemon[how]()));
+  cluster.standIns?.halt();
   await cluster.chain.process[how]();
 }
 
@@ -21,6 +22,7 @@ export async function endAll(cluster: Cluster, how: 'stop' | 'kill'): Promise<vo
 export async function startAgain(cluster: Cluster, names: readonly string[]): Promise<void> {
   const { chain, tower, nodes } = cluster;
   await chain.startAgain();
+  cluster.standIns?.resume();
   if (tower !== undefined && names.includes(tower.name)) await tower.restart();
   const wanted = nodes.filter(({ name }) => names.includes(name));
   await forEachLimited(wanted, STARTS_AT_ONCE, (node) => node.restart());

@@ -30,6 +30,8 @@ export interface ProcessOptions {
   readonly args: readonly string[];
   /** The output of the process is appended to this file. */
   readonly logPath: string;
+  /** With this, the process has an IPC channel, which carries bigints and bytes. */
+  readonly onChannel?: ((child: ChildProcess) => void) | undefined;
 }
 
 /** Controls one started process. */
@@ -42,7 +44,7 @@ export class ManagedProcess {
   #isExpectedToEnd = false;
   #how: string | undefined;
 
-  constructor({ name, program, args, logPath }: ProcessOptions, warpedSeconds = 0) {
+  constructor({ name, program, args, logPath, onChannel }: ProcessOptions, warpedSeconds = 0) {
     this.name = name;
     this.logPath = logPath;
     mkdirSync(dirname(logPath), { recursive: true, mode: 0o700 });
@@ -53,12 +55,14 @@ export class ManagedProcess {
         // The process has a group of its own. So Ctrl-C reaches only the cluster, which then stops its processes in
         // order.
         detached: true,
-        stdio: ['pipe', log, log],
+        stdio: ['pipe', log, log, ...(onChannel === undefined ? [] : (['ipc'] as const))],
+        serialization: 'advanced',
         env: withoutOwnVariables(process.env),
       });
     } finally {
       closeSync(log);
     }
+    onChannel?.(this.#child);
     this.ended = new Promise((resolve) => {
       const end = (how: string): void => {
         this.#how ??= how;

@@ -4,6 +4,7 @@
  */
 import { RunnelError } from '../../../protocols/errors.ts';
 import { openPage } from '../../adapters/process/browser.ts';
+import type { NetworkPlan } from '../stand-ins/saved.ts';
 import { readMeshFile } from '../testing/mesh-file.ts';
 import { HashSeeded, type Seeded } from '../testing/seeded.ts';
 import { readTopology } from '../topology/file.ts';
@@ -18,6 +19,7 @@ import { hasDesktop, startDashboard, type Dashboard } from './dashboard.ts';
 import { withFirstSales } from './first-sales.ts';
 import { chainFor, implementationsOf } from './foreign/mixed.ts';
 import { roundingMsat } from './foreign/rounding.ts';
+import { planGraph, tryOutGraph } from './graph.ts';
 import { edgesOf, layoutOf } from './layout.ts';
 import { connectAll } from './open-channels.ts';
 import type { ClusterOptions } from './options.ts';
@@ -69,11 +71,12 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   if (options.standby === true) assertStandbyFits(options);
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
   const saved = options.from === undefined ? undefined : savedMesh(options.from, readMeshFile(options.from));
-  const given = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
-  const foreign = options.with ?? implementationsOf(given?.nodes ?? []);
+  const written = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
+  const foreign = options.with ?? implementationsOf(written?.nodes ?? []);
   const chain = chainFor(foreign, options.given.has('chain') || foreign.length === 0 ? options.chain : undefined);
   const flags = [...PLAY_RATES, ...((await guest?.prepare()) ?? [])];
   const progress = new Progress((text) => (options.json ? process.stderr : process.stdout).write(text));
+  const { network, given } = await planGraph(options, written, saved, (text) => progress.say(text));
   const state = new StateFolder(options.keep);
   let onFailure: (failed: ManagedProcess) => void = () => {};
   const failed = new Promise<never>((_, reject) => {
@@ -100,7 +103,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     }
     if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain, mempool: options.mempool });
     const edges = edgesOf(layoutOf(settings));
-    running = await bringUp({ options, settings, edges, group, state, progress, flags });
+    running = await bringUp({ options, settings, edges, group, state, progress, flags, network });
     const { cluster, dashboard } = running;
     if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
     if (cluster.standby !== undefined) await dialPeers(cluster, layoutOf(settings));
@@ -115,7 +118,10 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
       hasFailed = false;
     } else if (guest === undefined) {
-      const tried = await tryOut(cluster, edges, settings, options, progress);
+      const tried =
+        cluster.standIns === undefined
+          ? await tryOut(cluster, edges, settings, options, progress)
+          : await tryOutGraph(cluster, cluster.standIns, options.payments, (text) => progress.say(text));
       // A cluster that stays up leaves the first sale to its user.
       const paid = options.check
         ? await withFirstSales(cluster, layoutOf(settings), tried, (text) => progress.say(text))
@@ -176,13 +182,23 @@ interface BringUp {
   readonly state: StateFolder;
   readonly progress: Progress;
   readonly flags: readonly string[];
+  readonly network: NetworkPlan | undefined;
 }
 
 /**
  * Starts the chain, the nodes and the dashboard. The dashboard comes this early so that the user can watch everything
  * that follows.
  */
-async function bringUp({ options, settings, edges, group, state, progress, flags }: BringUp): Promise<Running> {
+async function bringUp({
+  options,
+  settings,
+  edges,
+  group,
+  state,
+  progress,
+  flags,
+  network,
+}: BringUp): Promise<Running> {
   const { seed, chain } = settings;
   const count = layoutOf(settings).nodes.length;
   const channels = edges.length === 1 ? '1 channel' : `${edges.length} channels`;
@@ -199,6 +215,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     apiPorts: apiPortsOf(options, count + 1),
     flags,
     lndApi: options.lndApi,
+    network,
     chainBackend: options.chainBackend,
     mempool: options.mempool,
     onStarted: (name) => progress.say(`${name} is up`),
@@ -292,7 +309,9 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   const punished = cheat === undefined ? '' : ` the tower punished ${cheat.cheater},`;
   const tookOver = failover === undefined ? '' : ` ${failover.leader} took over,`;
   const rounded = nodes.some((node) => roundingMsat(node, nodes) > 0n) ? ', between two lnds to the sat' : '';
-  const payments = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
+  const arrived = outcomes.filter(({ status }) => status === 'succeeded').length;
+  const all = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
+  const payments = arrived === outcomes.length ? all : `${arrived} of ${outcomes.length} payments`;
   const done = `${outcomes.length === 0 ? '' : `${payments} arrived,`}${punished}${tookOver}`.trimStart();
   progress.say(`${done === '' ? '' : `${done} and `}every balance is right to the msat${rounded}`);
 }

@@ -16,10 +16,11 @@ export function siteOf(
 ): Omit<Site, 'fund'> {
   return {
     members: () =>
-      cluster.nodes.map(({ name, id, client, state }) => {
+      cluster.nodes.map(({ name, id, client, state, standsFor }) => {
         const settings = listed.find((node) => node.name === name) ?? { name };
-        return { name, id, client, settings, isUp: state === 'up' };
+        return { name, id, client, settings, standsFor, isUp: state === 'up' };
       }),
+    withGateways: cluster.standIns?.withGateways,
     connect: (from, to) => cluster.links.connect(from, to),
     async restart(name, added) {
       if (name === cluster.standby?.node.name) {

@@ -10,6 +10,9 @@ import { MAX_NODES, asJson, topologySchema } from '../topology/topology.ts';
 import { chainKinds, implementations } from './choices.ts';
 import { topologies } from './topology.ts';
 
+/** This file has the state of a graph's stand-ins. No node can have a name with a point. */
+export const NETWORK_FILE = 'stand-ins.json';
+
 const settingsSchema = z.strictObject({
   nodes: z.int().min(1).max(MAX_NODES),
   /** Nodes of these implementations follow Runnel's. */
@@ -83,6 +86,10 @@ export class StateFolder {
 
   get chain(): string {
     return join(this.path, 'chain');
+  }
+
+  get network(): string {
+    return join(this.path, NETWORK_FILE);
   }
 
   dataDir(name: string): string {

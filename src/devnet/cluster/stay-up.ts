@@ -56,7 +56,8 @@ export function invitation({
   const layout = layoutOf(state.settings());
   const shop = layout.nodes.some(isProvider) ? layout.nodes.find(({ empty }) => empty === true)?.name : undefined;
   const [first = ''] = names;
-  const { name: last = '', id: lastId = '' } = nodes.findLast(({ name }) => name !== shop) ?? {};
+  const { name: last = '', id: lastId = '' } =
+    nodes.findLast(({ name, standsFor }) => name !== shop && standsFor === undefined) ?? {};
   const buying =
     shop === undefined
       ? ''
@@ -98,10 +99,23 @@ ${page}${cheating}Try this in another terminal:
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
 ${buying}${watching}${own}  ${first} --help${steering}
-${failoverHints(cluster, dashboard !== undefined)}${lndHints(cluster)}
+${graphHints(cluster, dashboard !== undefined)}${failoverHints(cluster, dashboard !== undefined)}${lndHints(cluster)}
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})
 Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(state.path)} to continue` : ' and deletes their data'}.`;
+}
+
+function graphHints({ nodes, standIns }: Cluster, takesCommands: boolean): string {
+  if (standIns === undefined || !takesCommands) return '';
+  const name = nodes[0]?.name ?? '';
+  return `
+The other nodes of the graph are stand-ins:
+
+  ${name} cluster network                         # lists the largest, and the HTLCs that they hold
+  ${name} cluster network-invoice <node> 200000   # then: ${name} pay <the invoice>
+  ${name} cluster network-pay <node> <invoice>
+  ${name} cluster network-traffic 1000            # shows what your nodes earn from the stand-ins' payments
+`;
 }
 
 function lndHints({ nodes }: Cluster): string {

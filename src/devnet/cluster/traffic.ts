@@ -2,7 +2,7 @@
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import type { Seeded } from '../testing/seeded.ts';
 import type { Topology } from '../topology/topology.ts';
-import { bothWays, waysFrom, type Arc } from '../topology/ways.ts';
+import { arcsAmong, bothWays, waysFrom, type Arc } from '../topology/ways.ts';
 import type { NodeProcess } from './node-process.ts';
 import { makePayment } from './payments.ts';
 
@@ -40,6 +40,8 @@ export class Traffic {
   readonly #failures = new Map<string, number>();
   /** Without it, any node may pay any other. */
   #arcs: readonly Arc<string>[] | undefined;
+  /** These only forward, since their own invoices cannot be paid from the graph. */
+  #gateways: readonly string[] = [];
 
   constructor(nodes: readonly Party[], random: Seeded, clock = systemClock) {
     this.#clock = clock;
@@ -57,8 +59,9 @@ export class Traffic {
   }
 
   /** Makes payments only between nodes that these channels join, from now on. */
-  follow({ channels }: Pick<Topology, 'channels'>): void {
-    this.#arcs = bothWays(channels);
+  follow({ channels, nodes = [] }: Pick<Topology, 'channels'> & Partial<Topology>): void {
+    this.#gateways = nodes.flatMap(({ name, standsFor }) => (standsFor === undefined ? [] : name));
+    this.#arcs = [...bothWays(channels), ...arcsAmong(this.#gateways)];
   }
 
   /** Makes this many payments a second from now on. 0 stops them. */
@@ -86,7 +89,8 @@ export class Traffic {
   async #pay(): Promise<void> {
     const arcs = this.#arcs;
     const up = this.#nodes.filter(
-      ({ name, state }) => state === 'up' && arcs?.some((arc) => arc.from === name) !== false,
+      ({ name, state }) =>
+        state === 'up' && !this.#gateways.includes(name) && arcs?.some((arc) => arc.from === name) !== false,
     );
     const from = this.#random.pickIfAny(up);
     const ways = from && arcs && waysFrom(from.name, arcs);

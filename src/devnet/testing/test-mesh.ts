@@ -1,5 +1,6 @@
 /** Declares what a test can do with a mesh. The nodes may share the test's process, or each have their own. */
 import type { Client } from '../../sdk/client/client.ts';
+import type { TestNetwork } from '../stand-ins/test-network.ts';
 import type { ChainCommands } from './chain-commands.ts';
 import type { HoldCommands } from './hold-commands.ts';
 import type { LinkCommands } from './link-commands.ts';
@@ -50,6 +51,8 @@ export interface TestMesh
   readonly seed: string;
   /** A mesh on processes has a dashboard. Its link also names the mesh to `runnel cluster <verb> --cluster`. */
   readonly dashboard?: string;
+  /** The stand-ins of a mesh with a graph. */
+  readonly network?: TestNetwork;
   /** Lets the mesh run for this time. Virtual time passes as fast as the nodes can work. */
   wait(durationMs: number): Promise<void>;
   /** Restores links, ends a fee spike, starts the nodes that are down, and mines until nothing is under way. */

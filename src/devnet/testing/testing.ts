@@ -2,12 +2,15 @@
 import { randomBytes } from 'node:crypto';
 import type { RateOptions } from '../../daemon/config/rate-functions.ts';
 import { chainKinds, mempoolKinds, type ChainKind, type MempoolKind } from '../cluster/choices.ts';
+import type { ModelInput } from '../stand-ins/model.ts';
+import type { TestNetwork } from '../stand-ins/test-network.ts';
 import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
 import type { HostOptions } from './in-process/host.ts';
 import { startInProcess } from './in-process/mesh.ts';
 import { MeshError } from './mesh-error.ts';
 import { loadingError, readMeshFile } from './mesh-file.ts';
+import type { MeshImage } from './mesh-image.ts';
 import { meshRates, rateFlags } from './mesh-rates.ts';
 import { withNamedNodes, type MeshWith, type NamesOf } from './named-nodes.ts';
 import { START_MS } from './simulated/chain.ts';
@@ -25,6 +28,9 @@ export {
 } from '../topology/topology.ts';
 export type { RateFunction, RateOptions } from '../../daemon/config/rate-functions.ts';
 export type { ChainStatus } from '../cluster/chain/inputs.ts';
+export type { DemandInput, Earning, TrafficReport } from '../stand-ins/demand.ts';
+export type { Conditions, Model, ModelInput } from '../stand-ins/model.ts';
+export type { GraphChannel, HeldHtlc, StandIn, StandInPayment, TestNetwork } from '../stand-ins/test-network.ts';
 export type { HoldTerms } from './hold-commands.ts';
 export type { LndAccess } from './lnd-access.ts';
 export { MeshError } from './mesh-error.ts';
@@ -38,8 +44,15 @@ export interface MeshOptions extends TopologyInput {
   readonly file?: string | undefined;
   /** The mesh begins as `save` wrote it to this file, instead of with `nodes` and `channels`. */
   readonly from?: string | undefined;
+  /**
+   * The nodes are part of this graph: `mainnet`, or a file from `lncli describegraph`, `lightning-cli listchannels` or
+   * `runnel graph --json`. Its nodes are stand-ins (`mesh.network`), and a channel may name one by its id.
+   */
+  readonly graph?: string | undefined;
+  /** The distributions of the stand-ins' balances, latencies, outages and held HTLCs. */
+  readonly model?: ModelInput | undefined;
   /** The same seed, date and calls give the same journals. The default is a new seed. */
-  readonly seed?: string | undefined;
+  readonly seed?: string | number | undefined;
   /** The date that the nodes' clock shows. The default is `today`, or a fixed day in 2023 if a seed is given. */
   readonly date?: Date | 'today' | undefined;
   /** With a seed here, the nodes' clients and URLs fail now and then as they do in production. */
@@ -59,15 +72,21 @@ export interface MeshOptions extends TopologyInput {
 /** Starts a mesh, and resolves once its channels can be used and every node knows them. `stop` ends it. */
 export async function startMesh<const Options extends MeshOptions>(
   options: Options,
-): Promise<MeshWith<NamesOf<Options>> & (Options['unreliable'] extends Unreliable ? ReliableNodes : unknown)>;
+): Promise<
+  MeshWith<NamesOf<Options>> &
+    (Options['unreliable'] extends Unreliable ? ReliableNodes : unknown) &
+    (Options['graph'] extends string ? { readonly network: TestNetwork } : unknown)
+>;
 export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> {
   checkOptions(options);
   const { unreliable } = options;
   if (unreliable !== undefined) return withFaults(unreliable, () => startMesh({ ...options, unreliable: undefined }));
-  const { from, mempool, seed = randomBytes(4).toString('hex') } = options;
+  const { from, mempool } = options;
+  const seed = String(options.seed ?? randomBytes(4).toString('hex'));
   assertOneOrigin(options);
   const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
   checkKind(options);
+  const network = await networkIn(options, seed, origin);
   const rates = meshRates(options.rates);
   if (options.processes === true) {
     // A mesh in one process needs none of these modules.
@@ -80,6 +99,7 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
         chain: options.chain,
         mempool,
         lndApi: options.lndApi,
+        network,
         flags: rateFlags(options.rates),
       }),
     );
@@ -90,7 +110,11 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
     simulation: { mempool },
     adjust: (node) => ({ rates, ...node }),
   };
-  const { mesh } = await startInProcess(origin, host).catch((error: unknown) => {
+  const starting =
+    network === undefined
+      ? startInProcess(origin, host).then(({ mesh }) => mesh)
+      : (await import('../stand-ins/in-process.ts')).startWithStandIns(origin, host, network);
+  const mesh = await starting.catch((error: unknown) => {
     throw from === undefined ? error : loadingError(from, error);
   });
   return withNamedNodes(mesh);
@@ -101,6 +125,8 @@ const OPTIONS: Record<keyof MeshOptions, true> = {
   channels: true,
   file: true,
   from: true,
+  graph: true,
+  model: true,
   seed: true,
   date: true,
   unreliable: true,
@@ -120,7 +146,9 @@ function checkOptions(options: MeshOptions): void {
     refuse("expected options, such as { channels: [['alice', 'bob']] }");
   for (const key of Object.keys(options))
     if (!Object.hasOwn(OPTIONS, key)) refuse(`${key} is no option: expected ${Object.keys(OPTIONS).join(', ')}`);
-  for (const key of ['seed', 'file', 'from'] as const)
+  if (!['undefined', 'string'].includes(typeof options.seed) && !Number.isSafeInteger(options.seed))
+    refuse('seed: expected a string or a whole number');
+  for (const key of ['file', 'from', 'graph'] as const)
     if (options[key] !== undefined && typeof options[key] !== 'string') refuse(`${key}: expected a string`);
 }
 
@@ -131,6 +159,13 @@ function assertOneOrigin({ from, file, nodes, channels }: MeshOptions): void {
 
 const topologyIn = async (options: MeshOptions): Promise<Topology> =>
   options.file === undefined ? topologyOf(options) : readTopology(options.file);
+
+/** A mesh without a graph loads nothing of the stand-ins. */
+async function networkIn({ graph, model, from }: MeshOptions, seed: string, origin: Topology | MeshImage) {
+  const earlier = 'chain' in origin ? { path: from ?? '', saved: origin.parts['network'] } : undefined;
+  if ((graph ?? model ?? earlier?.saved) === undefined) return undefined;
+  return (await import('../stand-ins/saved.ts')).planNetwork({ graph, seed, model, earlier });
+}
 
 function checkKind({ chain = 'embedded', mempool, processes, date = 'today' }: MeshOptions): void {
   const refuse = (message: string): never => {

@@ -1,6 +1,7 @@
 /** Gives both kinds of mesh their methods for the topology: it checks what a test passes, and names the nodes. */
 
 import { formatSat } from '../../common/amounts.ts';
+import { isNodeId } from '../topology/fields.ts';
 import {
   channelSchema,
   checked,
@@ -40,10 +41,8 @@ export function topologyMethods(
     },
     async addChannel(input) {
       const channel = checked(channelSchema, input);
-      tell(
-        `${nodeOf(channel.from).name} adds a channel of ${formatSat(channel.capacitySat)} with ` +
-          `${nodeOf(channel.to).name}`,
-      );
+      const [from, to] = [channel.from, channel.to].map((end) => (isNodeId(end) ? end : nodeOf(end).name));
+      tell(`${from} adds a channel of ${formatSat(channel.capacitySat)} with ${to}`);
       await changes.addChannel(channel);
     },
     async removeChannel(a, b) {

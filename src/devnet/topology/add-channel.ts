@@ -2,9 +2,9 @@
 import { invalidRequest } from '../../api/errors.ts';
 import { openTogether } from './dual-funding.ts';
 import { openChannel } from './open.ts';
-import { assertUp, isUsable, memberOf, untilUsable, type Member, type Site } from './site.ts';
+import { assertUp, heardBy, isUsable, memberOf, untilUsable, type Member, type Site } from './site.ts';
 import { channelProblem, depthFor, type TopologyChannel, type TopologyNode } from './topology.ts';
-import { distancesFrom } from './ways.ts';
+import { arcsAmong, distancesFrom } from './ways.ts';
 
 /** The opener gets this much for the fee of the funding. */
 const FEES_SAT = 100_000n;
@@ -61,13 +61,14 @@ async function unheard(site: Site, start: Member): Promise<string | undefined> {
       .filter((channel) => isUsable(channel) && up.some((peer) => peer.id === channel.nodeId))
       .map((channel) => ({ from: id, to: channel.nodeId, channel })),
   );
-  const part = distancesFrom(start.id, arcs);
+  const gateways = up.flatMap(({ id, standsFor }) => (standsFor === undefined ? [] : id));
+  const part = distancesFrom(start.id, [...arcs, ...arcsAmong(gateways)]);
   const wanted = arcs.filter(({ from, channel }) => part.has(from) && channel.announced);
-  for (const { name, client } of up.filter(({ id }) => part.has(id))) {
-    const { channels } = await client.graph();
+  for (const member of up.filter(({ id }) => part.has(id))) {
+    const { channels } = await heardBy(member, site.members());
     const known = new Set(channels.filter((each) => each.policy1 && each.policy2).map((each) => each.shortChannelId));
     const unknown = wanted.find(({ channel }) => !known.has(channel.shortChannelId ?? ''));
-    if (unknown !== undefined) return `${name} does not know ${unknown.channel.shortChannelId}`;
+    if (unknown !== undefined) return `${member.name} does not know ${unknown.channel.shortChannelId}`;
   }
   return undefined;
 }

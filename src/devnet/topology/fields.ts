@@ -18,6 +18,12 @@ export const nodeName = anyName
     error: "expected another name: in a cluster, <name>-cli is the command line of another implementation's node",
   });
 
+export const isNodeId = (input: unknown): boolean =>
+  typeof input === 'string' && /^0[23][0-9a-f]{64}$/i.test(input.trim());
+
+/** In a mesh with a graph, one end of a channel may be the id of a node in that graph. */
+export const channelEnd = shortOrLong(isNodeId, z.string().trim().toLowerCase(), nodeName);
+
 /** An amount is a bigint, a whole number, or a text such as `0.01 btc`. Without a unit it has that of its field. */
 export type AmountInput = bigint | number | string;
 

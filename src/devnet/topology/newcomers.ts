@@ -2,8 +2,8 @@
 import { minOf, type Sat } from '../../../protocols/units.ts';
 import { fund, RESERVE_SAT } from './add-channel.ts';
 import type { Party } from './open.ts';
-import { assertRoomFor, assertUp, memberOf, type Site } from './site.ts';
-import { MAX_CAPACITY_SAT, type TopologyNode } from './topology.ts';
+import { assertRoomFor, assertUp, heardBy, memberOf, type Site } from './site.ts';
+import { MAX_CAPACITY_SAT, withoutGraph, type Topology, type TopologyNode } from './topology.ts';
 
 export const isProvider = ({ provider }: TopologyNode): boolean => (provider?.capitalSat ?? 0n) > 0n;
 
@@ -11,6 +11,13 @@ export const isProvider = ({ provider }: TopologyNode): boolean => (provider?.ca
 export function capitalOf({ provider, empty }: TopologyNode): Sat {
   const capitalSat = empty === true ? 0n : (provider?.capitalSat ?? 0n);
   return capitalSat === 0n ? 0n : minOf(capitalSat, MAX_CAPACITY_SAT) + RESERVE_SAT;
+}
+
+/** Returns these new nodes and channels as they join the mesh: with names for all ends, and with new gateways last. */
+export function asJoining(site: Site, { nodes, channels }: Topology): Topology {
+  const present = site.members().map(({ settings }) => settings);
+  const whole = (site.withGateways ?? withoutGraph)({ nodes: [...present, ...nodes], channels });
+  return { nodes: whole.nodes.slice(present.length), channels: whole.channels };
 }
 
 /** Throws `ApiError` unless this node can join the mesh now. */
@@ -53,16 +60,16 @@ export async function meetPeers<Node extends Party>(
   for (const [node, peer] of pairs) await site.connect(node, peer);
   for (const [node, peer] of pairs) {
     await site.until(`${node.name} has the gossip of ${peer.name}`, async () => {
-      const known = new Set(await gossipOf(node));
-      const unknown = (await gossipOf(peer)).find((id) => !known.has(id));
+      const known = new Set(await gossipOf(node, members));
+      const unknown = (await gossipOf(peer, members)).find((id) => !known.has(id));
       return unknown && `it does not know ${unknown}`;
     });
   }
 }
 
 /** Returns the ids of the public channels that a node can route through, and of their nodes that it knows by name. */
-async function gossipOf({ client }: Party): Promise<string[]> {
-  const { channels, nodes } = await client.graph();
+async function gossipOf(node: Party, members: readonly Party[]): Promise<string[]> {
+  const { channels, nodes } = await heardBy(node, members);
   const usable = channels.filter(({ policy1, policy2 }) => policy1?.disabled === false && policy2?.disabled === false);
   const ends = new Set(usable.flatMap(({ node1, node2 }) => [node1, node2]));
   return [

@@ -9,6 +9,8 @@ export interface Party {
   readonly name: string;
   readonly id: string;
   readonly client: Client;
+  /** Set for a gateway: see `TopologyNode`. */
+  readonly standsFor?: string | undefined;
 }
 
 /**

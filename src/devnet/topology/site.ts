@@ -5,7 +5,7 @@ import { ApiError } from '../../api/errors.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import type { DualFundingSettings } from './node-settings.ts';
 import type { Party } from './open.ts';
-import { MAX_NODES, type TopologyNode } from './topology.ts';
+import { MAX_NODES, type Topology, type TopologyNode } from './topology.ts';
 
 export type ChannelSummary = Output<'channels'>['channels'][number];
 
@@ -16,6 +16,8 @@ export interface Member extends Party {
 
 export interface Site {
   members(): readonly Member[];
+  /** In a mesh with a graph, adds the gateways that a topology needs. */
+  withGateways?: ((topology: Topology) => Topology) | undefined;
   connect(from: Member, to: Member): Promise<void>;
   /** Restarts a node with its own settings and these, and resolves once it is up. Its client may be a new one then. */
   restart(name: string, added?: DualFundingSettings): Promise<void>;
@@ -34,6 +36,18 @@ export function memberOf(site: Pick<Site, 'members'>, name: string): Member {
   if (member !== undefined) return member;
   const hint = `the nodes are ${members.map((each) => each.name).join(', ')}`;
   throw new ApiError('notFound', 'unknown_node', `the mesh has no node named ${name}`, { hint });
+}
+
+/**
+ * Returns what a node has heard of the real channels between these nodes. A given graph is too large to be asked for
+ * again and again, so with one, the node is asked only for the channels of the user's nodes.
+ */
+export async function heardBy({ client }: Party, parties: readonly Party[]): Promise<Output<'graph'>> {
+  if (parties.every(({ standsFor }) => standsFor === undefined)) return client.graph();
+  const own = parties.filter(({ standsFor }) => standsFor === undefined);
+  const parts = await Promise.all(own.map(({ id }) => client.graph({ nodeId: id })));
+  const channels = new Map(parts.flatMap((part) => part.channels).map((each) => [each.shortChannelId, each]));
+  return { nodes: parts.flatMap(({ nodes }) => nodes), channels: [...channels.values()] };
 }
 
 export function assertUp(...members: readonly Member[]): void {

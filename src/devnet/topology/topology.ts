@@ -12,7 +12,17 @@ import { plainName } from '../../common/input/names.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
 import { MAX_FACTOR_OF_OPENER } from '../../lightning/channels/opening/contributions.ts';
 import { implementations, implementationTitles } from '../cluster/choices.ts';
-import { amount, fields, isMap, nodeName, shortOrLong, withAnchors, type AmountInput } from './fields.ts';
+import {
+  amount,
+  channelEnd,
+  fields,
+  isMap,
+  isNodeId,
+  nodeName,
+  shortOrLong,
+  withAnchors,
+  type AmountInput,
+} from './fields.ts';
 import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
 
 export const MAX_NODES = 100;
@@ -44,6 +54,8 @@ export const nodeShape = {
   empty: z.boolean({ error: 'expected true or false' }).optional(),
   /** The node connects to these at its start, without a channel, and gets their gossip. */
   peers: peerNames.optional(),
+  /** The node is the gateway of the node with this id or alias in the mesh's graph. */
+  standsFor: z.string({ error: 'expected the id of a node in the graph' }).min(1).max(128).optional(),
   ...nodeSettings,
 };
 
@@ -104,8 +116,8 @@ const NONE = { ppm: 0n };
 export const pushOf = (capacitySat: Sat, { ppm } = HALF): Msat => toMsat((capacitySat * ppm) / 1_000_000n);
 
 export const channelFields = fields('a channel', {
-  from: nodeName,
-  to: nodeName,
+  from: channelEnd,
+  to: channelEnd,
   capacitySat: capacity.default(DEFAULT_CAPACITY_SAT),
   /** An amount, or a share such as `30%`. The default is half of the capacity. */
   pushMsat: push.optional(),
@@ -152,7 +164,7 @@ const shortChannel = z
   .array(z.unknown(), { error: 'expected each channel in brackets of its own, such as [[alice, bob], [bob, carol]]' })
   .min(2, notShort)
   .max(3, notShort)
-  .pipe(z.tuple([nodeName, nodeName, capacity.optional()]))
+  .pipe(z.tuple([channelEnd, channelEnd, capacity.optional()]))
   .transform(([from, to, capacitySat]): z.input<typeof channelFields> => ({ from, to, capacitySat }))
   .pipe(channelFields) as unknown as z.ZodType<TopologyChannel, ShortChannel>;
 
@@ -277,7 +289,8 @@ export const topologySchema = withAnchors(
 ).transform(({ nodes: listed, channels }, context): Topology => {
   const refuse = (path: (string | number)[], message: string): void =>
     context.addIssue({ code: 'custom', path, message });
-  const nodes = listed ?? [...new Set(channels.flatMap(({ from, to }) => [from, to]))].map((name) => ({ name }));
+  const ends = new Set(channels.flatMap(({ from, to }) => [from, to]).filter((end) => !isNodeId(end)));
+  const nodes = listed ?? [...ends].map((name) => ({ name }));
   const names = nodes.map(({ name }) => name);
   if (nodes.length === 0) refuse([], 'expected at least one node or channel');
   if (nodes.length > MAX_NODES) refuse(['channels'], `expected at most ${MAX_NODES} nodes, got ${nodes.length}`);
@@ -291,7 +304,7 @@ export const topologySchema = withAnchors(
     const problem = channelProblem(channel, nodes);
     if (problem !== undefined) refuse(['channels', index, problem.field], problem.message);
     for (const side of ['from', 'to'] as const) {
-      if (names.includes(channel[side])) continue;
+      if (names.includes(channel[side]) || isNodeId(channel[side])) continue;
       refuse(['channels', index, side], notListed(channel[side]));
     }
   }
@@ -309,6 +322,18 @@ export function checked<Schema extends z.ZodType>(schema: Schema, input: z.input
 /** Returns the topology in its long form, with all defaults. Throws `TopologyError`. */
 export const topologyOf = ({ nodes, channels }: TopologyInput): Topology =>
   checked(topologySchema, { nodes, channels });
+
+/** Returns the topology of a mesh without a graph. Throws `TopologyError` if it names a node of a graph. */
+export function withoutGraph(topology: Topology): Topology {
+  const { nodes, channels } = topology;
+  const id =
+    channels.flatMap(({ from, to }) => [from, to]).find(isNodeId) ?? nodes.find((node) => node.standsFor)?.standsFor;
+  if (id === undefined) return topology;
+  throw new TopologyError(
+    'invalid_topology',
+    `${id} can only be a node of a graph, and this mesh has none: give it a graph`,
+  );
+}
 
 /** Returns a topology, node or channel as plain JSON, with amounts as decimal strings. Its schema reads that again. */
 export const asJson = (value: object): object =>

@@ -17,6 +17,10 @@ export interface Way {
 export const bothWays = <Node>(arcs: readonly Arc<Node>[]): Arc<Node>[] =>
   arcs.flatMap((arc) => [arc, { from: arc.to, to: arc.from, private: arc.private }]);
 
+/** Joins all of these nodes, as the graph joins its gateways. */
+export const arcsAmong = <Node>(nodes: readonly Node[]): Arc<Node>[] =>
+  bothWays(nodes.slice(1).map((to) => ({ from: nodes[0] as Node, to })));
+
 /** Returns the nodes that `payer` can pay. A private channel serves as the first or the last of a route only. */
 export function waysFrom<Node>(payer: Node, arcs: readonly Arc<Node>[]): Map<Node, Way> {
   const known = arcs.filter((arc) => arc.private !== true || arc.from === payer);

@@ -5,13 +5,13 @@ import { ownIdOf, uniqueIdsOf } from '../../../machines/channel/announcement/sho
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { isBeforeClose } from '../../../machines/channel/lifecycle.ts';
 import { decodeGossip, isGossip } from '../../../protocols/gossip/gossip-message.ts';
-import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor, type NodeId, type Sat } from '../../../protocols/units.ts';
 import { featureBits } from '../../../protocols/wire/features.ts';
 import { localPolicy } from '../../api/answers/channels/channel-views.ts';
 import { policyView } from '../../api/answers/channels/policy-view.ts';
+import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
@@ -50,7 +50,7 @@ export function edgeOf(node: Node, id: bigint): Edge | undefined {
   if (own !== undefined) return ownEdge(node, own);
   const [channel, known] = [node.graph.channel(id), node.gossip.store.channel(id)];
   if (channel === undefined || known === undefined || known.spentHeight !== undefined) return undefined;
-  const capacitySat = known.evidence === 'chain' ? toSatFloor(channel.capacityMsat) : 0n;
+  const capacitySat = known.evidence === 'chain' || known.evidence === 'given' ? toSatFloor(channel.capacityMsat) : 0n;
   return { id, nodeId1: channel.nodeId1, nodeId2: channel.nodeId2, capacitySat, isAnnounced: true };
 }
 
@@ -115,16 +115,14 @@ export function lndEdgeOf(node: Node, edge: Edge): MessageInitShape<typeof Chann
 export function lndNodeOf(node: Node, pubKey: NodeId): MessageInitShape<typeof LightningNodeSchema> {
   const announced = knownNode(node.gossip.store, pubKey)?.message;
   const isSelf = pubKey === node.nodeId;
-  const profile = isSelf
-    ? { ...node.options.profile, features: asChosen(nodeFeatures, node.options) }
-    : announced && { ...announced, alias: decodeAlias(announced.alias) };
+  const profile = isSelf ? { ...node.options.profile, features: asChosen(nodeFeatures, node.options) } : announced;
   const hosts = isSelf
     ? urisOf(node).map((uri) => uri.slice(pubKey.length + 1))
     : announcedAddresses(node.gossip.store, pubKey);
   return {
     lastUpdate: announced?.timestamp ?? 0,
     pubKey,
-    alias: profile?.alias ?? '',
+    alias: isSelf ? node.options.profile.alias : (aliasOf(node, pubKey) ?? ''),
     addresses: hosts.map((addr) => ({ network: 'tcp', addr })),
     color: profile ? `#${hexOf(profile.rgbColor)}` : '#000000',
     features: profile ? featuresOf(featureBits(profile.features)) : {},

@@ -74,8 +74,7 @@ export class ChannelWatch {
   #uncheckedSpentBy(witness: readonly Uint8Array[], outputIndex: number): bigint | undefined {
     const store = this.#store;
     const script = witness[3];
-    if (witness.length !== 4 || script === undefined || store.countOf('chain') === store.graph.channelCount)
-      return undefined;
+    if (witness.length !== 4 || script === undefined || store.countOf('chain') === store.size) return undefined;
     return store.channelAt(fundingKey(p2wsh(script), outputIndex), outputIndex);
   }
 

@@ -55,6 +55,7 @@ export interface GossipServiceOptions {
   readonly clock: Clock;
   readonly knownFeatures: Uint8Array;
   readonly signatures: SignatureChecker;
+  readonly givenGraph?: Uint8Array | undefined;
   /** By default no peer has a channel. */
   readonly stakeOf?: (peer: NodeId) => Stake;
   /** Whether the node or its owner has chosen the peer, which nobody can bring about by dialling in. By default none is. */
@@ -123,7 +124,7 @@ export class GossipService {
         // The channel's peer needs the announcement too, even if its own update came first. LDK drops an update that it
         // reads together with our `announcement_signatures`, since it enters the channel in its graph only afterwards.
         if (news !== undefined) options.network.tellGossip({ ...news, isFirst: news.isFirst || isOwnFirst });
-        if (gossip.message.type === 'channel_announcement') this.#scheduler.hurry(options.graph.channelCount);
+        if (gossip.message.type === 'channel_announcement') this.#scheduler.hurry(this.store.size);
       },
       onOutcome: (outcome, from) => {
         this.tally.judged(outcome.reason);
@@ -155,7 +156,7 @@ export class GossipService {
       progress,
       onFound: (messages) => {
         if (!this.#tasks.isStopped) void this.#passOn(messages);
-        this.#scheduler.hurry(options.graph.channelCount);
+        this.#scheduler.hurry(this.store.size);
       },
     });
     this.#unfounded = new RateLimiter(options.clock, limits.unfounded, limits.maxRateKeys);
@@ -166,7 +167,7 @@ export class GossipService {
   start(): void {
     const { store } = this;
     store.load();
-    if (this.#options.light !== undefined || store.countOf('chain') === store.graph.channelCount) return;
+    if (this.#options.light !== undefined || store.countOf('chain') === store.size) return;
     // The node was a light node before. It learns these channels again, and checks them.
     const unchecked = [...store.channels()].filter(([, { evidence }]) => evidence !== 'chain');
     for (const [scid] of unchecked) store.removeChannel(scid);
@@ -243,7 +244,7 @@ export class GossipService {
 
   /** Whether the syncs of this connection have all failed, or have shown that the peer knows hardly any channel. */
   isOfNoUse(peer: NodeId): boolean {
-    return this.#scheduler.isOfNoUse(peer, this.#options.graph.channelCount);
+    return this.#scheduler.isOfNoUse(peer, this.store.size);
   }
 
   peerDisconnected(peer: NodeId): void {

@@ -5,10 +5,13 @@ import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import type { Direction } from '../routing/graph/channel.ts';
 import { grown } from '../routing/graph/typed-arrays.ts';
 
-/** Says why the node believes that a channel exists. Only a light node takes a peer's word for it. */
+/**
+ * Says why the node believes that a channel exists. Only a light node takes a peer's word for it. A `given` channel is
+ * part of a test network's graph. It has no messages, and is never stored, passed on or pruned.
+ */
 export type Evidence = (typeof EVIDENCE)[number];
 /** The indexes are stored. */
-export const EVIDENCE = ['chain', 'trusted_peer', 'stranger'] as const;
+export const EVIDENCE = ['chain', 'trusted_peer', 'stranger', 'given'] as const;
 
 /** Holds the chain's facts about a channel, from its acceptance on. */
 export interface ChannelFacts {
@@ -42,9 +45,9 @@ export interface KnownColumns {
 type GrowingColumns = { -readonly [Name in keyof KnownColumns]: KnownColumns[Name] };
 
 const TXID_BYTES = 32;
-const STANDS = 0xffff_ffff;
+export const STANDS = 0xffff_ffff;
 
-const flagsOf = (featuresKnown: boolean, evidence: Evidence): number =>
+export const flagsOf = (featuresKnown: boolean, evidence: Evidence): number =>
   (EVIDENCE.indexOf(evidence) << 1) | (featuresKnown ? 1 : 0);
 
 /** Shows a channel in the store's memory. Use the view at once, since another channel may take its place. */
@@ -117,8 +120,9 @@ export class KnownChannels {
     this.#graph = graph;
   }
 
+  /** The number of channels from gossip. */
   get size(): number {
-    return this.#graph.channelCount;
+    return this.#graph.channelCount - this.countOf('given');
   }
 
   countOf(evidence: Evidence): number {
@@ -139,10 +143,11 @@ export class KnownChannels {
     return c === undefined ? undefined : new KnownChannel(this.#columns, c);
   }
 
+  /** Yields the channels from gossip. */
   *entries(): IterableIterator<[scid: bigint, known: KnownChannel]> {
-    for (const scid of this.#graph.shortChannelIds()) {
-      const known = this.get(scid);
-      if (known !== undefined) yield [scid, known];
+    for (const c of this.#graph.channelIndices()) {
+      const known = new KnownChannel(this.#columns, c);
+      if (known.evidence !== 'given') yield [this.#graph.arrays().shortChannelId[c] as bigint, known];
     }
   }
 

@@ -12,6 +12,7 @@ import { checkColumns } from '../../common/storage/row-reader.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { policyOf, type Direction, type Usability } from '../routing/graph/channel.ts';
 import type { GraphChange } from '../routing/graph/graph-change.ts';
+import { decodeGivenGraph } from './given-graph.ts';
 import { ALIAS_BYTES, decodeImage, encodeImage, NOT_ANNOUNCED, type GraphImage } from './graph-image.ts';
 import { EVIDENCE, KnownChannels, type ChannelFacts, type Evidence, type KnownChannel } from './known-channels.ts';
 import type { GossipLimits } from './limits.ts';
@@ -26,6 +27,8 @@ export interface GossipStoreOptions {
   /** The features that this node knows. Channels that require others are stored, but no payment is routed over them. */
   readonly knownFeatures: Uint8Array;
   readonly limits: GossipLimits;
+  /** See `LightningOptions.givenGraph`. */
+  readonly givenGraph?: Uint8Array | undefined;
   readonly onStorageError: (error: StorageError) => void;
 }
 
@@ -65,6 +68,11 @@ export class GossipStore {
     return this.#options.graph;
   }
 
+  /** The number of channels from gossip. */
+  get size(): number {
+    return this.#channels.size;
+  }
+
   /** Increases with every change to the graph. */
   get version(): number {
     return this.#version;
@@ -79,7 +87,9 @@ export class GossipStore {
    * Fills the graph with the messages of earlier runs. A row that cannot be read is dropped, since peers have it too.
    */
   load(): void {
-    const found = this.#rows.image(this.#options.knownFeatures);
+    const { knownFeatures, givenGraph } = this.#options;
+    if (givenGraph !== undefined) this.#loadImage(decodeGivenGraph(givenGraph));
+    const found = givenGraph === undefined ? this.#rows.image(knownFeatures) : undefined;
     const image = found && decodeImage(found.image);
     if (found === undefined || image === undefined) {
       for (const row of this.#rows.channels()) this.#loadChannel(row);
@@ -222,10 +232,10 @@ export class GossipStore {
     if (this.#rows.changedCount > Math.max(MIN_CHANGED, this.#channels.size / CHANGED_SHARE)) this.#writeImage();
   }
 
-  /** Writes the image. It must match the rows on disk, so no image is made while the disk refuses them. */
+  /** The image must match the rows on disk, so none is written while the disk refuses them, or with a given graph. */
   #writeImage(): void {
-    if (!this.#rows.isSaved) return;
-    const { knownFeatures, onStorageError } = this.#options;
+    const { knownFeatures, givenGraph, onStorageError } = this.#options;
+    if (!this.#rows.isSaved || givenGraph !== undefined) return;
     try {
       this.#rows.writeImage(encodeImage(this.#image()), knownFeatures);
     } catch (error) {

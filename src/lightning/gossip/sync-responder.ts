@@ -89,7 +89,7 @@ export class SyncResponder {
     const cost =
       query.type === 'query_short_channel_ids'
         ? Math.ceil(query.shortChannelIds.length / CHANNELS_PER_TOKEN)
-        : 1 + Math.floor(this.#store.graph.channelCount / CHANNELS_PER_REPLY);
+        : 1 + Math.floor(this.#store.size / CHANNELS_PER_REPLY);
     return Math.max(1, Math.min(cost, this.#mostTokens));
   }
 

@@ -114,7 +114,7 @@ export class GossipSync {
       validator,
       from: peer,
       flaws: isLightning ? flaws : undefined,
-      maxFalseChannels: () => limits.maxFalseChannels + (isLightning ? CLOSED_SHARE * store.graph.channelCount : 0),
+      maxFalseChannels: () => limits.maxFalseChannels + (isLightning ? CLOSED_SHARE * store.size : 0),
       onAccepted: () => progress.accepted(run),
     });
     const filter = filters.owedTo(peer);
@@ -124,7 +124,7 @@ export class GossipSync {
       const offer = await readOffer(this.#ask(peer, rangeQuery(chainHash)), chainHash, limits.maxSyncChannels);
       const requested = await this.#catchUp({ peer, queue, run }, offer, filter);
       const offered = offer.shortChannelIds.length;
-      const { channelCount } = store.graph;
+      const channelCount = store.size;
       const numCurrent = countCurrent(offer, store, limits, Math.floor(clock.now() / 1000));
       const isCurrent = numCurrent >= Math.floor(CURRENT_SHARE * channelCount);
       progress.succeeded(run, isCurrent && offered >= WIDE_SHARE * channelCount);

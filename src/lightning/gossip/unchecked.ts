@@ -38,7 +38,7 @@ export function admit(
   store: GossipStore,
   limits: GossipLimits,
   scid: bigint,
-  { key, evidence }: { readonly key: DisplayTxid; readonly evidence: Exclude<Evidence, 'chain'> },
+  { key, evidence }: { readonly key: DisplayTxid; readonly evidence: Exclude<Evidence, 'chain' | 'given'> },
   takeShare: () => boolean,
 ): GossipReason | undefined {
   const known = store.channel(scid);

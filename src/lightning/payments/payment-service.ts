@@ -34,6 +34,7 @@ import { missing } from './storage/archived.ts';
 import type { StoredPayment } from './storage/payment-store.ts';
 import { PaymentsReader } from './storage/payments-reader.ts';
 import type { AcceptedHtlc } from './switch/accepted-htlcs.ts';
+import type { ChannelDirectory } from './switch/directory.ts';
 import type { InterceptTerms, InterceptedHtlcs } from './switch/htlc-interceptor.ts';
 import { HtlcSwitch, type HtlcSwitchOptions } from './switch/htlc-switch.ts';
 import type { HtlcStep } from './switch/htlc-watch.ts';
@@ -165,6 +166,10 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   /** Returns the route hints that a new invoice gets by default. Each has one hop. */
   defaultRouteHints(): RouteHint[] {
     return routeHints(this.#options.directory);
+  }
+
+  get directory(): ChannelDirectory {
+    return this.#options.directory;
   }
 
   /** The currency prefix of this network's invoices. */

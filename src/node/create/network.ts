@@ -225,7 +225,7 @@ function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType
 }
 
 function createGossip(
-  { chain, gossipChain, chainHash, database, network, clock, signatures, logger }: NodeOptions,
+  { chain, gossipChain, chainHash, database, network, clock, signatures, givenGraph, logger }: NodeOptions,
   {
     router,
     ...parts
@@ -241,6 +241,7 @@ function createGossip(
     clock,
     knownFeatures: nodeFeatures,
     signatures,
+    givenGraph,
     // Log a stack trace only for internal errors. For other gossip problems, a trace would not help.
     onProblem: (error) =>
       logger.warn(error.code === 'gossip_internal' ? { err: error } : { code: error.code }, `gossip: ${error.message}`),

@@ -1,7 +1,7 @@
 /** Adds nodes and channels to a mesh that runs, and takes them away. A subclass says how its nodes come and go. */
 import { addChannel, assertOpenable } from '../../topology/add-channel.ts';
 import { channelsBetween, channelsOfLeaver, closeChannels } from '../../topology/close-channels.ts';
-import { assertJoinable, equip } from '../../topology/newcomers.ts';
+import { asJoining, assertJoinable, equip } from '../../topology/newcomers.ts';
 import { oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
 import { withPresentPeers, type Topology, type TopologyChannel, type TopologyNode } from '../../topology/topology.ts';
@@ -40,7 +40,7 @@ export abstract class LayoutControl {
   /** Starts a node, and then adds its first channels. If one of them is impossible, the node is not started. */
   addNode(node: TopologyNode, first: readonly TopologyChannel[] = []): Promise<void> {
     const ends = first.flatMap(({ from, to }) => [from, to]);
-    return this.#change(ends, () => this.join(node, first));
+    return this.#change(ends, () => this.#add({ nodes: [node], channels: first }));
   }
 
   /** Does the work of `addNode` at once. A lesson calls this, since all other changes are refused while it plays. */
@@ -71,7 +71,7 @@ export abstract class LayoutControl {
   }
 
   addChannel(channel: TopologyChannel): Promise<void> {
-    return this.#change([channel.from, channel.to], () => this.#open(channel));
+    return this.#change([channel.from, channel.to], () => this.#add({ nodes: [], channels: [channel] }));
   }
 
   removeChannel(a: string, b: string): Promise<void> {
@@ -81,6 +81,15 @@ export abstract class LayoutControl {
       this.#save({ nodes, channels: channels.filter((channel) => !isTheirs(channel)) });
       await closeChannels(site, closing);
     });
+  }
+
+  /** Adds at most one node, with its channels and the gateways that they need. */
+  async #add(added: Topology): Promise<void> {
+    const { nodes, channels } = asJoining(this.site(), added);
+    const node = added.nodes.length === 0 ? undefined : nodes[0];
+    for (const gateway of nodes.slice(added.nodes.length)) await this.join(gateway, []);
+    if (node !== undefined) return this.join(node, channels);
+    for (const channel of channels) await this.#open(channel);
   }
 
   async #open(channel: TopologyChannel): Promise<void> {

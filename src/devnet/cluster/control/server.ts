@@ -9,15 +9,18 @@ import type { Logger } from '../../../common/logging.ts';
 import { addDashboard } from '../../../daemon/http/dashboard-files.ts';
 import { createHttpServer, type Stream } from '../../../daemon/http/http-server.ts';
 import { SocketClients } from '../../../daemon/http/socket-clients.ts';
+import type { ClusterStandIns } from '../../stand-ins/cluster.ts';
 import { writeMeshFile } from '../../testing/mesh-file.ts';
 import type { ClusterSnapshots } from '../snapshots/snapshots.ts';
 import type { ControlMessage } from './contract.ts';
 import type { ClusterControl } from './control.ts';
+import { addNetworkRoutes } from './network-routes.ts';
 import { addProxy } from './proxy.ts';
 import { controlRoutes, type Controls, type Routes } from './routes.ts';
 
 export interface ControlServerOptions extends Controls {
   readonly snapshots?: ClusterSnapshots | undefined;
+  readonly standIns?: ClusterStandIns | undefined;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   readonly version: string;
@@ -38,6 +41,7 @@ export async function startControlServer({
   control,
   topology,
   snapshots,
+  standIns,
   teaching,
   port: wanted,
   version,
@@ -57,6 +61,11 @@ export async function startControlServer({
     app.route({ method, url: path, handler: answer });
   });
   if (snapshots !== undefined) addSnapshotRoutes(routes, snapshots);
+  addNetworkRoutes(
+    routes,
+    control,
+    standIns?.commands(() => {}),
+  );
   app.get<{ Params: { name: string } }>('/cluster/nodes/:name/lnd', async ({ params }) => {
     const { name, lnd } = control.node(params.name);
     if (lnd !== undefined) return lnd;

@@ -175,7 +175,7 @@ export class ClusterSnapshots {
     const { cluster, state } = this.#options;
     const daemons = [...cluster.nodes, ...(cluster.tower === undefined ? [] : [cluster.tower])];
     const paths = daemons.flatMap(({ name }) => state.pathsOf(name).map((path) => relative(state.path, path)));
-    return [basename(state.settingsPath), basename(state.chain), ...paths];
+    return [basename(state.settingsPath), basename(state.chain), basename(state.network), ...paths];
   }
 
   #copy(from: string, to: string): void {
@@ -206,7 +206,15 @@ async function imageOfCluster(cluster: Cluster, state: StateFolder, parts: MeshI
     const nodes = listed.map((node) => imageOfNode(node, state.dataDir(node.name), isUp(node)));
     const chain = await imageOfChain(cluster.chain.rpc, nodes);
     const timeMs = Date.now() + 1_000 * cluster.chain.warpedSeconds;
-    return { seed: settings.seed, generation: 0, timeMs, chain, nodes, parts };
+    const network = cluster.standIns?.network.save();
+    return {
+      seed: settings.seed,
+      generation: 0,
+      timeMs,
+      chain,
+      nodes,
+      parts: { ...parts, ...(network && { network }) },
+    };
   } finally {
     await forEachLimited(running, STARTS_AT_ONCE, (node) => node.restart());
   }

@@ -1,16 +1,6 @@
 /** The verbs that add nodes and channels to a running cluster, take them away, and save them as a file. */
-import { Argument, InvalidArgumentError, Option } from 'commander';
-import type { ClusterVerb } from './verb.ts';
-
-/** Adds `policy.feePpm=500` to the fields before it, as `{ policy: { feePpm: 500 } }`. */
-function withField(text: string, before: object = {}): object {
-  const [, path, typed = ''] = /^([A-Za-z0-9][\w-]*(?:\.[A-Za-z0-9][\w-]*)?)=(.*)$/s.exec(text) ?? [];
-  if (path === undefined) throw new InvalidArgumentError('Expected a name and a value, as in the example of --help.');
-  const [first = '', second] = path.split('.');
-  const value = typed === 'true' || (typed !== 'false' && typed);
-  const inner = new Map(Object.entries(before)).get(first) as object | undefined;
-  return { ...before, [first]: second === undefined ? value : { ...inner, [second]: value } };
-}
+import { Argument, Option } from 'commander';
+import { withField, type ClusterVerb } from './verb.ts';
 
 const channelOptions = (): Option[] => [
   new Option(

@@ -1,4 +1,4 @@
-import type { Argument, Option } from 'commander';
+import { InvalidArgumentError, type Argument, type Option } from 'commander';
 import { thousandsProblem } from '../../../common/input/amounts.ts';
 import type { ControlClient } from '../control/client.ts';
 
@@ -29,3 +29,13 @@ export const numberIn = (text: unknown): unknown =>
   typeof text === 'string' && /^\s*-?[0-9]{1,15}(\.[0-9]+)?\s*$/.test(text) && thousandsProblem(text) === undefined
     ? Number(text)
     : text;
+
+/** Adds `policy.feePpm=500` to the fields before it, as `{ policy: { feePpm: 500 } }`. */
+export function withField(text: string, before: object = {}): object {
+  const [, path, typed = ''] = /^([A-Za-z0-9][\w-]*(?:\.[A-Za-z0-9][\w-]*)?)=(.*)$/s.exec(text) ?? [];
+  if (path === undefined) throw new InvalidArgumentError('Expected a name and a value, as in the example of --help.');
+  const [first = '', second] = path.split('.');
+  const value = typed === 'true' || (typed !== 'false' && typed);
+  const inner = new Map(Object.entries(before)).get(first) as object | undefined;
+  return { ...before, [first]: second === undefined ? value : { ...inner, [second]: value } };
+}

@@ -8,6 +8,7 @@ import { json } from '../../../common/text.ts';
 import { chainVerbs } from './chain-verbs.ts';
 import { lessonVerbs } from './lesson-verbs.ts';
 import { linkVerbs } from './link-verbs.ts';
+import { networkVerbs } from './network-verbs.ts';
 import { nodeVerbs } from './node-verbs.ts';
 import { snapshotVerbs } from './snapshot-verbs.ts';
 import { topologyVerbs } from './topology-verbs.ts';
@@ -66,6 +67,7 @@ const topics: readonly (readonly [topic: string, verbs: readonly ClusterVerb[]])
   ['Its chain and time', chainVerbs],
   ['Its snapshots', snapshotVerbs],
   ['Held HTLCs', holdVerbs],
+  ['Its stand-in nodes, with --graph', networkVerbs],
   ['Lessons', lessonVerbs],
 ];
 

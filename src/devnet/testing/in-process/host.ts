@@ -1,10 +1,12 @@
 import { z } from 'zod';
 import { imageOf } from '../../../adapters/sqlite/database-image.ts';
 import { ConnectionError } from '../../../api/errors.ts';
+import type { Site } from '../../topology/site.ts';
 import type { TopologyNode } from '../../topology/topology.ts';
 import { withLndAccess } from '../lnd-access.ts';
 import { MeshError } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
+import type { OutsideBooks } from '../simulated/invariants/outside.ts';
 import { Mesh, type MeshOptions } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import { signerOfWords } from '../simulated/signers.ts';
@@ -23,6 +25,17 @@ export interface HostOptions {
   readonly simulation?: Pick<MeshOptions, 'minDelayMs' | 'maxDelayMs' | 'isStrict' | 'hasBlockNotices' | 'mempool'>;
   /** Changes what a node's settings cannot. */
   readonly adjust?: (options: MeshNode['options']) => MeshNode['options'];
+  /** Makes the stand-ins of a mesh with a graph. */
+  readonly standIns?: ((host: MeshHost) => HostedStandIns) | undefined;
+}
+
+export interface HostedStandIns extends Required<Pick<Site, 'withGateways'>> {
+  readonly books: OutsideBooks;
+  /** Returns the key of a gateway, and undefined for any other node. */
+  nodeKeyOf(settings: TopologyNode): Uint8Array | undefined;
+  optionsOf(settings: TopologyNode, node: MeshNode): MeshNode['options'];
+  /** Called when a simulation ends. */
+  stop(): void;
 }
 
 /** A command's own state goes into snapshots and files by these two. */
@@ -39,6 +52,7 @@ const FOR_APPS = { minDelayMs: 1, maxDelayMs: 5, isStrict: false, hasBlockNotice
 /** Runs a simulation for a test: it has the nodes' clients and ports, moves the clock, and can go back to an image. */
 export class MeshHost {
   readonly seed: string;
+  readonly standIns: HostedStandIns | undefined;
   readonly #options: HostOptions;
   /** A node that has left keeps its port and client, since a revert may bring it back. */
   readonly #members = new Map<string, Member>();
@@ -66,12 +80,22 @@ export class MeshHost {
         restore: (lines) => lines.forEach((line) => this.simulation[list].push(line)),
       });
     }
+    this.standIns = options.standIns?.(this);
   }
 
   /** The simulation beneath. A revert replaces it, so nobody may keep it. */
   get simulation(): Mesh {
     if (this.#isStopped) throw new MeshError('mesh_stopped', 'this mesh has stopped: start another with startMesh');
     return this.#world.simulation;
+  }
+
+  get pace(): Pace {
+    return this.#world.pace;
+  }
+
+  /** Returns the name of the gateway for the node with this id in the graph's file, if there is one. */
+  gatewayFor(id: string): string | undefined {
+    return this.#names.find((name) => this.#members.get(name)?.identity.settings.standsFor === id);
   }
 
   get nodes(): TestNode[] {
@@ -104,6 +128,17 @@ export class MeshHost {
     for (const { name } of nodes) {
       if (this.#names.includes(name))
         throw new MeshError('node_exists', `the mesh has ${name} already: choose another name`);
+    }
+    for (const { name, standsFor } of nodes) {
+      const [left] = [...this.#removed].filter((each) => {
+        const before = this.#members.get(each)?.identity.settings.standsFor;
+        return each === name ? before !== standsFor : before !== undefined && before === standsFor;
+      });
+      if (left !== undefined)
+        throw new MeshError(
+          'node_exists',
+          `${left} was removed, and can come back only under its name and with its key`,
+        );
     }
     const identities = nodes.map((settings) => ({ settings, words: wordsOf(settings.name) }));
     await this.#enrol(identities);
@@ -141,10 +176,10 @@ export class MeshHost {
   /** Stops all nodes in order, and returns the image of the mesh. The mesh goes on only by `restore`. */
   async halt(): Promise<MeshImage> {
     const { simulation } = this;
-    const parts = Object.fromEntries([...this.#kept].map(([key, kept]) => [key, structuredClone(kept.save())]));
     const running = simulation.nodes.filter(({ isUp }) => isUp);
     for (const node of running) node.spare();
     await simulation.outcome(Promise.all(running.map((node) => node.stop())));
+    const parts = Object.fromEntries([...this.#kept].map(([key, kept]) => [key, structuredClone(kept.save())]));
     return {
       seed: this.seed,
       generation: this.#generation + 1,
@@ -197,6 +232,7 @@ export class MeshHost {
 
   #endWorld(simulation: Mesh): void {
     simulation.end();
+    this.standIns?.stop();
     this.#world.pace.stop();
   }
 
@@ -216,8 +252,9 @@ export class MeshHost {
   }
 
   #simulate(identity: Identity): MeshNode {
-    const node = this.simulation.add(identity.settings.name, signerOfWords(identity.words));
-    node.options = this.#optionsOf(identity.settings);
+    const { settings, words } = identity;
+    const node = this.simulation.add(settings.name, signerOfWords(words, this.standIns?.nodeKeyOf(settings)));
+    node.options = this.#optionsOf(settings, node);
     this.#member(node.name, this.#allNames).become(identity, node.nodeId);
     return node;
   }
@@ -225,14 +262,15 @@ export class MeshHost {
   #readmit({ settings }: Identity): MeshNode {
     const [node, member] = [this.simulated(settings.name), this.#member(settings.name)];
     node.crash();
-    node.options = this.#optionsOf(settings);
+    node.options = this.#optionsOf(settings, node);
     member.become({ ...member.identity, settings }, node.nodeId);
     return node;
   }
 
-  #optionsOf(settings: TopologyNode): MeshNode['options'] {
+  #optionsOf(settings: TopologyNode, node: MeshNode): MeshNode['options'] {
     const options = {
       ...optionsOf(settings),
+      ...this.standIns?.optionsOf(settings, node),
       nostr: this.#nostr,
       sendWebhook: platform.webhookSender(() => this.#world.pace),
     };
@@ -248,7 +286,8 @@ export class MeshHost {
   }
 
   #member(node: NodeName, names = this.#names): Member {
-    const name = typeof node === 'string' ? node : node.name;
+    const given = typeof node === 'string' ? node : node.name;
+    const name = names.includes(given) ? given : (this.gatewayFor(given) ?? given);
     const member = names.includes(name) ? this.#members.get(name) : undefined;
     if (member !== undefined) return member;
     throw new MeshError('node_unknown', `the mesh has no node ${name}: it has ${names.join(', ')}`);

@@ -7,7 +7,7 @@ import { Miner } from '../../cluster/chain/miner.ts';
 import { linkStateSchema } from '../../link-shaping/plan.ts';
 import { addChannel } from '../../topology/add-channel.ts';
 import { channelsBetween, channelsOfLeaver, closeChannels } from '../../topology/close-channels.ts';
-import { assertJoinable, equip } from '../../topology/newcomers.ts';
+import { asJoining, assertJoinable, equip, meetPeers } from '../../topology/newcomers.ts';
 import { openChannel, type Party } from '../../topology/open.ts';
 import { oneAtATime, type Site } from '../../topology/site.ts';
 import { surveyTopology } from '../../topology/survey.ts';
@@ -42,15 +42,20 @@ export async function startInProcess(
       // Nodes renew their announcements if the file is old.
       await spreadGossip(host);
     } else {
-      await host.add(...origin.nodes);
+      const site = siteOf(host);
+      const { nodes, channels } = asJoining(site, origin);
+      await host.add(...nodes);
+      await meetPeers(
+        site,
+        nodes.filter(({ standsFor }) => standsFor !== undefined),
+      );
       await openChannels(
         host,
-        origin.channels.filter(({ contributionSat }) => contributionSat === undefined),
-        origin.nodes,
+        channels.filter(({ contributionSat }) => contributionSat === undefined),
+        nodes,
       );
-      for (const channel of origin.channels)
-        if (channel.contributionSat !== undefined) await addChannel(siteOf(host), channel);
-      await equip(siteOf(host), origin.nodes);
+      for (const channel of channels) if (channel.contributionSat !== undefined) await addChannel(site, channel);
+      await equip(site, nodes);
     }
     return { mesh, host };
   } catch (error) {
@@ -97,7 +102,7 @@ function inProcessMesh(host: MeshHost): TestMesh {
       await host.quiet();
       await waitForEnabling(host);
     },
-    faults: async () => faultsOf(host.simulation),
+    faults: async () => faultsOf(host.simulation, host.standIns?.books),
     story: () => host.story(),
     stop: () => host.stop(),
   };
@@ -225,20 +230,24 @@ const [PATIENCE_MS, STEP_MS] = [60_000, 250];
 function topologyCommands(host: MeshHost): TopologyCommands {
   const site = siteOf(host);
   const inTurn = oneAtATime();
+  const add = async (added: Topology): Promise<void> => {
+    const { nodes, channels } = asJoining(site, added);
+    for (const node of nodes) {
+      assertJoinable(site, node);
+      await host.add(node);
+      await openChannels(host, [], [node]);
+      await equip(site, [node]);
+    }
+    for (const channel of channels) await addChannel(site, channel);
+  };
   const changes: TopologyChanges = {
-    addNode: (node) =>
-      inTurn(async () => {
-        assertJoinable(site, node);
-        await host.add(node);
-        await openChannels(host, [], [node]);
-        await equip(site, [node]);
-      }),
+    addNode: (node) => inTurn(() => add({ nodes: [node], channels: [] })),
     removeNode: (name) =>
       inTurn(async () => {
         await closeChannels(site, await channelsOfLeaver(site, name));
         await host.remove(name);
       }),
-    addChannel: (channel) => inTurn(() => addChannel(site, channel)),
+    addChannel: (channel) => inTurn(() => add({ nodes: [], channels: [channel] })),
     removeChannel: (a, b) => inTurn(async () => closeChannels(site, await channelsBetween(site, a, b))),
     survey: () => inTurn(() => surveyTopology(site)),
   };
@@ -254,8 +263,10 @@ export function siteOf(host: MeshHost): Site {
     members: () =>
       host.nodes.map((client) => {
         const { name, nodeId: id } = client;
-        return { name, id, client, settings: host.settings(name), isUp: host.simulated(name).isReady };
+        const settings = host.settings(name);
+        return { name, id, client, settings, standsFor: settings.standsFor, isUp: host.simulated(name).isReady };
       }),
+    withGateways: host.standIns?.withGateways,
     connect: async (from, to) => void (await from.client.connect({ nodeId: to.id })),
     async restart(name, added) {
       const node = host.simulated(name);

@@ -20,6 +20,7 @@ export function optionsOf({
   implementation: _none,
   empty: _empty,
   peers: _peers,
+  standsFor: _standsFor,
   ...settings
 }: TopologyNode): Partial<NodeOptions> {
   const config = overlaid(defaults, settings);

@@ -53,7 +53,7 @@ export class Pace {
   quiet(): Promise<void> {
     if (this.#isStopped) return Promise.resolve();
     this.#answerByMs = Math.min(this.#answerByMs, this.#clock.now() + MAX_ANSWER_DELAY_MS);
-    this.#rush();
+    this.rush();
     return new Promise((resolve) => this.#answers.push(resolve));
   }
 
@@ -61,7 +61,7 @@ export class Pace {
   beginWaiting(): () => void {
     let isWaiting = true;
     this.#waiters += 1;
-    this.#rush();
+    this.rush();
     return () => {
       if (isWaiting) this.#waiters -= 1;
       isWaiting = false;
@@ -74,8 +74,9 @@ export class Pace {
     for (const resolve of this.#answers.splice(0)) resolve();
   }
 
-  #rush(): void {
-    this.#rushUntilMs = this.#clock.now() + MAX_RUSH_MS;
+  /** Lets work pass at once from now on, and for `longerMs` more than after a call. */
+  rush(longerMs = 0): void {
+    this.#rushUntilMs = Math.max(this.#rushUntilMs, this.#clock.now() + MAX_RUSH_MS + longerMs);
     void this.#move();
   }
 

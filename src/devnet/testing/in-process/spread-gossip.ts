@@ -53,11 +53,10 @@ function hasDisabled({ channels, graph }: Node): boolean {
 
 /** Names each policy and each node's announcement that a node has heard. */
 function factsOf({ graph, gossip }: Node): Set<string> {
-  const policies = [...graph.shortChannelIds()].flatMap((scid) =>
+  const channels = [...gossip.store.channels()].flatMap(([scid]) => graph.channel(scid) ?? []);
+  const policies = channels.flatMap(({ shortChannelId: scid }) =>
     ([0, 1] as const).filter((side) => graph.policy(scid, side) !== undefined).map((side) => `${scid}/${side}`),
   );
-  return new Set([
-    ...policies,
-    ...[...graph.nodeIds()].filter((id) => gossip.store.nodeAnnouncement(id) !== undefined),
-  ]);
+  const ends = new Set(channels.flatMap(({ nodeId1, nodeId2 }) => [nodeId1, nodeId2]));
+  return new Set([...policies, ...[...ends].filter((id) => gossip.store.nodeAnnouncement(id) !== undefined)]);
 }

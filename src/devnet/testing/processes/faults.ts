@@ -7,6 +7,7 @@ import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { heightOf, transactionsAt } from '../../cluster/chain/blocks.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { isWithin } from '../../cluster/foreign/rounding.ts';
+import type { NodeProcess } from '../../cluster/node-process.ts';
 import { range } from '../../cluster/topology.ts';
 import { holdingsOf, type Holdings } from './holdings.ts';
 import { underWay } from './settle.ts';
@@ -20,7 +21,7 @@ export type Books = ReadonlyMap<string, Book>;
 
 /** Returns the books of the nodes that are at rest, by node id. */
 export async function openingBooks(cluster: Cluster): Promise<Books> {
-  const all = await Promise.all(cluster.nodes.filter(({ state }) => state === 'up').map(holdingsOf));
+  const all = await Promise.all(cluster.nodes.filter(({ state }) => state === 'up').map(holdingsIn(cluster)));
   const atRest = all.filter(({ channels }) => channels.every(({ numHtlcs }) => numHtlcs === 0));
   return new Map(atRest.map((node) => [node.id, bookOf(node)]));
 }
@@ -28,9 +29,19 @@ export async function openingBooks(cluster: Cluster): Promise<Books> {
 export async function faultsOf(cluster: Cluster, books: Books): Promise<string[]> {
   const { unsettled } = await underWay(cluster);
   if (unsettled.length > 0) return unsettled.map((line) => `the mesh is not at rest: ${line}`);
-  const nodes = await Promise.all(cluster.nodes.map(holdingsOf));
-  return [...channelFaults(nodes), ...paymentFaults(nodes, books), ...(await chainFaults(cluster.chain.rpc, nodes))];
+  const nodes = await Promise.all(cluster.nodes.map(holdingsIn(cluster)));
+  return [
+    ...channelFaults(nodes),
+    ...paymentFaults(nodes, books),
+    ...(await chainFaults(cluster.chain.rpc, nodes)),
+    ...(cluster.standIns?.network.faults() ?? []),
+  ];
 }
+
+const holdingsIn =
+  ({ standIns }: Cluster) =>
+  (node: NodeProcess): Promise<Holdings> =>
+    holdingsOf(node, standIns?.network.bridgedMsat(node.id));
 
 /** Checks that each open channel holds its capacity, and that both ends agree on their balances. */
 export function channelFaults(nodes: readonly Holdings[]): string[] {

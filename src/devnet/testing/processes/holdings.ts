@@ -18,10 +18,19 @@ export interface Holdings {
 
 const PAGE = 1_000;
 
-export async function holdingsOf({ name, id, client, implementation }: NodeProcess): Promise<Holdings> {
+/** `bridgedMsat` is what a gateway's channels have gained by the HTLCs of the stand-ins. */
+export async function holdingsOf(
+  { name, id, client, implementation }: NodeProcess,
+  bridgedMsat = 0n,
+): Promise<Holdings> {
   const { channels } = await client.channels({ closed: true });
   if (implementation !== undefined) return { name, id, channels };
-  return { name, id, channels, own: { utxos: (await client.utxos()).utxos, gainedMsat: await gainOf(client) } };
+  return {
+    name,
+    id,
+    channels,
+    own: { utxos: (await client.utxos()).utxos, gainedMsat: bridgedMsat + (await gainOf(client)) },
+  };
 }
 
 async function gainOf(client: Client): Promise<Msat> {

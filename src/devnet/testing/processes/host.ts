@@ -19,7 +19,8 @@ import { resume } from '../../cluster/snapshots/resume.ts';
 import { nodesOf, unpack, type SavedMesh } from '../../cluster/snapshots/unpack.ts';
 import { StateFolder } from '../../cluster/state.ts';
 import { Traffic } from '../../cluster/traffic.ts';
-import type { Topology } from '../../topology/topology.ts';
+import type { NetworkPlan } from '../../stand-ins/saved.ts';
+import { withoutGraph, type Topology } from '../../topology/topology.ts';
 import { withLndAccess, type LndAccess } from '../lnd-access.ts';
 import { MeshError } from '../mesh-error.ts';
 import { HashSeeded } from '../seeded.ts';
@@ -32,6 +33,7 @@ export interface ProcessOptions {
   readonly chain: ChainKind | undefined;
   readonly mempool?: MempoolKind | undefined;
   readonly lndApi?: boolean | undefined;
+  readonly network?: NetworkPlan | undefined;
   /** Further flags for the nodes' daemons. */
   readonly flags?: readonly string[];
 }
@@ -101,14 +103,16 @@ export class ProcessHost {
   node(node: NodeName): TestNode {
     const name = typeof node === 'string' ? node : node.name;
     const all = this.#cluster?.nodes ?? [];
-    const daemon = all.find((each) => each.name === name);
+    const daemon = all.find((each) => each.name === name || each.standsFor === name);
     if (daemon === undefined) {
       const names = all.map((each) => each.name).join(', ');
       throw new MeshError('node_unknown', `the mesh has no node ${name}: it has ${names}`);
     }
     const client =
       this.#clients.get(daemon) ??
-      withLndAccess({ ...createClient(daemon.api), ...daemon.api, name, nodeId: daemon.id }, () => lndAccessOf(daemon));
+      withLndAccess({ ...createClient(daemon.api), ...daemon.api, name: daemon.name, nodeId: daemon.id }, () =>
+        lndAccessOf(daemon),
+      );
     this.#clients.set(daemon, client);
     return client;
   }
@@ -129,16 +133,16 @@ export class ProcessHost {
   async #bringUp(
     origin: Topology | SavedMesh,
     chain: ChainKind,
-    { flags = [], mempool, lndApi }: ProcessOptions,
+    { flags = [], mempool, lndApi, network }: ProcessOptions,
   ): Promise<void> {
     const { seed, state } = this;
     const group = this.#group;
-    const layout = 'image' in origin ? nodesOf(origin) : origin;
+    const layout = 'image' in origin ? nodesOf(origin) : (network?.withGateways ?? withoutGraph)(origin);
     const ports = await choosePorts(layout.nodes.length, []);
     const settings = { nodes: layout.nodes.length, topology: 'mesh', layout, seed, chain, ports } as const;
     state.save(settings);
     if ('image' in origin) await unpack(origin, { group, state, kind: chain, mempool });
-    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags, mempool, lndApi }));
+    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags, mempool, lndApi, network }));
     const traffic = (this.#traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`)));
     traffic.follow(layout);
     const dashboard = (this.#dashboard = await startDashboard({

@@ -20,7 +20,8 @@ import { settle } from './settle.ts';
 export async function startOnProcesses(origin: Topology | SavedMesh, options: ProcessOptions): Promise<TestMesh> {
   const host = await ProcessHost.start(origin, options);
   try {
-    return await processMesh(host);
+    const mesh = await processMesh(host);
+    return host.cluster.standIns?.extend(mesh, (line) => host.tell(line)) ?? mesh;
   } catch (error) {
     await host.stop();
     throw error;

@@ -6,6 +6,7 @@ import type { Output } from '../../../sdk/client/client.ts';
 import { STARTS_AT_ONCE, type Cluster } from '../../cluster/cluster.ts';
 import { waitForChain } from '../../cluster/funding.ts';
 import { forEachLimited, patienceMs } from '../../cluster/wait.ts';
+import { heardBy } from '../../topology/site.ts';
 import type { ProcessHost } from './host.ts';
 
 type Channel = Output<'channels'>['channels'][number];
@@ -56,7 +57,7 @@ async function waitForEnabling({ nodes }: Cluster, open: readonly Channel[]): Pr
   const hasDisabled = ({ channels }: Output<'graph'>): boolean =>
     channels.some((each) => ids.has(each.shortChannelId) && (each.policy1?.disabled || each.policy2?.disabled));
   for (const deadline = performance.now() + ENABLING_MS; performance.now() < deadline; await sleep(POLL_MS)) {
-    const graphs = await Promise.all(nodes.map(({ client }) => client.graph()));
+    const graphs = await Promise.all(nodes.map((node) => heardBy(node, nodes)));
     if (!graphs.some(hasDisabled)) return;
   }
 }

@@ -2,13 +2,14 @@
 import { channelFaults, pairUp } from './invariants/channels.ts';
 import { circleFaults } from './invariants/circles.ts';
 import { moneyFaults } from './invariants/money.ts';
+import { NO_OUTSIDE, type OutsideBooks } from './invariants/outside.ts';
 import { paymentFaults } from './invariants/payments.ts';
 import type { Mesh } from './mesh.ts';
 
 export { journalFaults, journalHashes } from './invariants/journals.ts';
 
 /** Returns what is wrong with a mesh, one line for each fault. */
-export function faultsOf(mesh: Mesh): string[] {
+export function faultsOf(mesh: Mesh, outside: OutsideBooks = NO_OUTSIDE): string[] {
   if (!mesh.isAtRest)
     return mesh.problems.length > 0
       ? [...mesh.problems]
@@ -18,10 +19,11 @@ export function faultsOf(mesh: Mesh): string[] {
     ...mesh.problems,
     ...channels.faults,
     ...channels.pairs.flatMap((channel) => channelFaults(channel, mesh.allowsHardship)),
-    ...paymentFaults(mesh, channels),
+    ...paymentFaults(mesh, channels, outside),
     ...mesh.nodes.flatMap((node) => node.indexFaults()),
     ...circleFaults(mesh, channels),
-    ...moneyFaults(mesh, channels),
+    ...moneyFaults(mesh, channels, outside),
+    ...outside.faults(),
   ];
 }
 

@@ -15,14 +15,14 @@ export function seedOf(name: string): Uint8Array {
 /** Returns the signer of a name. It remembers its keys, since deriving them costs more than a small simulation. */
 export const signerOf = (name: string): Signer => rememberedSigner(`name ${name}`, () => seedOf(name));
 
-/** Returns the signer of 24 words, as a daemon would have it. */
-export const signerOfWords = (words: string): Signer =>
-  rememberedSigner(`words ${words}`, () => seedFromMnemonic(words));
+/** Returns the signer of 24 words, as a daemon would have it. A gateway has its stand-in's `nodeKey`. */
+export const signerOfWords = (words: string, nodeKey?: Uint8Array): Signer =>
+  rememberedSigner(`words ${words} ${nodeKey?.join()}`, () => seedFromMnemonic(words), nodeKey);
 
-function rememberedSigner(key: string, seed: () => Uint8Array): Signer {
+function rememberedSigner(key: string, seed: () => Uint8Array, nodeKey?: Uint8Array): Signer {
   if (signers.size >= MAX_SIGNERS) signers.clear();
   return remembered(signers, key, () => {
-    const made = createSigner(seed(), 'regtest');
+    const made = createSigner(seed(), 'regtest', nodeKey);
     const channels = new Map<number, ReturnType<Signer['channel']>>();
     const publicKeys = new Map<string, Uint8Array>();
     return {

@@ -18,7 +18,9 @@ import type { ChannelDirectory } from '../switch/directory.ts';
 export interface PathReader {
   readonly nodeId: NodeId;
   readonly signer: Pick<NodeSigner, 'ecdh'>;
-  readonly directory: Pick<ChannelDirectory, 'byShortChannelId' | 'hasRouteBlinding'>;
+  readonly directory: Pick<ChannelDirectory, 'hasRouteBlinding'> & {
+    byShortChannelId(shortChannelId: bigint): { readonly peer: NodeId } | undefined;
+  };
   readonly router: Pick<Router, 'nodeAt'>;
 }
 

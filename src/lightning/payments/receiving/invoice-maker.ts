@@ -127,7 +127,11 @@ export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_FULFILL + 3;
 export const DEFAULT_HOLD_BLOCKS = 144;
 
 /** BOLT 11, "Feature Bits": this node accepts multi-part payments (MPP). */
-const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
+export const INVOICE_FEATURES = encodeFeatures({
+  var_onion_optin: 'required',
+  payment_secret: 'required',
+  basic_mpp: 'optional',
+});
 /**
  * Invoice features that disallow MPP. We use these features for a just-in-time channel (bLIP 52) if the LSP does not
  * know the payment's amount. Without the amount, the LSP could not tell when all parts have arrived.
@@ -216,7 +220,7 @@ function textWithHints(
   { jit, isAmp, routeHints: given }: Pick<InvoiceRequest, 'jit' | 'isAmp' | 'routeHints'>,
 ): string {
   const hints = given ?? (jit === undefined ? routeHints(directory).map((hint) => [hint]) : [[jit.hop]]);
-  const features = isAmp === true ? AMP_FEATURES : jit?.isOnePart === true ? ONE_PART_FEATURES : FEATURES;
+  const features = isAmp === true ? AMP_FEATURES : jit?.isOnePart === true ? ONE_PART_FEATURES : INVOICE_FEATURES;
   const minFinalCltvExpiryDelta = finalDelta + (jit === undefined ? 0 : JIT_OPENING_BLOCKS);
   return encodeInvoice({ paymentSecret, minFinalCltvExpiryDelta, routeHints: hints, features, ...fields }, (hash) =>
     signer.signInvoice(hash),

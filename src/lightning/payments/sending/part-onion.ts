@@ -25,9 +25,9 @@ export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
  * invalid.
  */
 export function makePartOnion(
-  part: PaymentPart,
+  part: Pick<PaymentPart, 'route' | 'number'>,
   search: PaymentSearch,
-  data: PaymentData,
+  data: Pick<PaymentData, 'paymentHash' | 'amountMsat'>,
   randomBytes: RandomBytes,
 ): PartOnion {
   const { route } = part;
@@ -47,9 +47,9 @@ export function makePartOnion(
 
 /** Returns the onion payload for each hop of a part. */
 export function partPayloads(
-  { route, number }: PaymentPart,
+  { route, number }: Pick<PaymentPart, 'route' | 'number'>,
   search: PaymentSearch,
-  { paymentHash, amountMsat: totalMsat }: PaymentData,
+  { paymentHash, amountMsat: totalMsat }: Pick<PaymentData, 'paymentHash' | 'amountMsat'>,
 ): HopPayload[] {
   const tail = tailOf(route, search);
   if (tail !== undefined) return blindedHopPayloads(route, tail, totalMsat);

@@ -26,8 +26,9 @@ import {
   type MeshChannel,
 } from './channels.ts';
 import { Ledger, takerOf, type Coin, type Transfer } from './ledger.ts';
+import { NO_OUTSIDE, type OutsideBooks } from './outside.ts';
 
-export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
+export function moneyFaults(mesh: Mesh, channels: Channels, outside: OutsideBooks = NO_OUTSIDE): string[] {
   const ledger = new Ledger(mesh);
   const { coins } = ledger;
   const ends = allEnds(channels);
@@ -37,6 +38,7 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
       ...shareFaults(
         node,
         ends.filter((end) => end.node === node),
+        outside.bridgedMsat(node.nodeId),
       ),
       ...walletFaults(node, coins),
     ]),
@@ -71,8 +73,13 @@ function strayFaults(coins: readonly Coin[], fundingOutputs: ReadonlySet<Coin | 
 }
 
 /** A node's shares are those at the start, and what it has spliced, was paid, has paid and has earned. */
-function shareFaults({ name, node: { payments } }: MeshNode, ends: readonly ChannelEnd[]): string[] {
+function shareFaults(
+  { name, node: { payments } }: MeshNode,
+  ends: readonly ChannelEnd[],
+  bridgedMsat: bigint,
+): string[] {
   const expectedMsat = sumOf([
+    bridgedMsat,
     ...ends.map(firstShareMsat),
     ...ends.map(({ snapshot }) => splicedMsat(snapshot.data)),
     ...payments.listInvoices({ ...ALL, status: 'paid' }).invoices.map(({ receivedMsat }) => receivedMsat ?? 0n),

@@ -7,6 +7,7 @@ import type { PaymentRecord } from '../../../../lightning/payments/records.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { ALL, allEnds, trimmedHtlcs, type Channels } from './channels.ts';
+import { NO_OUTSIDE, type OutsideBooks } from './outside.ts';
 
 export interface MeshPayment {
   readonly payer: MeshNode;
@@ -20,22 +21,30 @@ export function paymentsOf(mesh: Mesh): MeshPayment[] {
 }
 
 /** Payer and payee tell the same of each payment, and nothing is left of it. */
-export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
-  const invoices = mesh.nodes.flatMap((payee) =>
-    payee.node.payments.listInvoices(ALL).invoices.map((invoice) => ({ payee, ...invoice })),
-  );
+export function paymentFaults(mesh: Mesh, channels: Channels, outside: OutsideBooks = NO_OUTSIDE): string[] {
+  const receipts = outside.receipts();
+  const invoices = [
+    ...mesh.nodes.flatMap((payee) =>
+      payee.node.payments.listInvoices(ALL).invoices.map((invoice) => ({ payee, ...invoice })),
+    ),
+    ...receipts.flatMap(({ payee, ...receipt }) =>
+      payee ? { payee, status: 'paid', liquidityFeeMsat: 0n, ...receipt } : [],
+    ),
+  ];
   const payments = paymentsOf(mesh);
   const idOf = paymentIds(payments);
   const byHash = <Item extends Hashed>(items: readonly Item[]): Map<string, Item[]> => grouped(items, idOf);
   const invoicesByHash = byHash(invoices);
-  const forwardsByHash = byHash(
-    mesh.nodes.flatMap(({ node }) => node.payments.listForwards({ ...ALL, status: 'settled' }).forwards),
-  );
+  const forwardsByHash = byHash([
+    ...mesh.nodes.flatMap(({ node }) => node.payments.listForwards({ ...ALL, status: 'settled' }).forwards),
+    ...receipts.flatMap(({ paymentHash, feesMsat }) => feesMsat.map((feeMsat) => ({ paymentHash, feeMsat }))),
+  ]);
   // A preimage cannot come back through an HTLC that has no output on chain.
   const trimmed = byHash(allEnds(channels).flatMap(trimmedHtlcs));
   const isWhole = channels.orphans.length === 0;
   const faults: string[] = [];
-  const paid = new Map<string, string>();
+  const fromStandIns = receipts.filter(({ isFromStandIn }) => isFromStandIn);
+  const paid = new Map(fromStandIns.map(({ paymentHash }) => [hexOf(paymentHash), 'a stand-in']));
   // Several nodes may try one invoice. Those that come too late fail, though it is paid.
   const succeeded = byHash(payments.map(({ payment }) => payment).filter(({ status }) => status === 'succeeded'));
   for (const { payer, payment } of payments) {
@@ -44,7 +53,7 @@ export function paymentFaults(mesh: Mesh, channels: Channels): string[] {
     const name = `${payer.name}'s payment ${hash.slice(0, 8)} to ${invoice?.payee.name ?? payment.payee}`;
     if (payment.status === 'inFlight') faults.push(`${name} has not ended`);
     const canCompare = !trimmed.has(hash) && (isWhole || invoice !== undefined);
-    const isLate = payment.status === 'failed' && succeeded.has(hash);
+    const isLate = payment.status === 'failed' && (succeeded.has(hash) || paid.has(hash));
     if (canCompare && !isLate && (payment.status === 'succeeded') !== (invoice?.status === 'paid'))
       faults.push(`${name} ${payment.status}, and its invoice is ${invoice?.status}`);
     if (payment.status !== 'succeeded') continue;

@@ -1,0 +1,156 @@
+/** The verbs for the stand-in nodes of a cluster with a graph. */
+import { Argument, Option } from 'commander';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
+import { counted } from '../../../common/text.ts';
+import { section, table } from '../../../common/text.ts';
+import type { Earning, TrafficReport } from '../../stand-ins/demand.ts';
+import type { HeldHtlc, StandIn, StandInPayment } from '../../stand-ins/test-network.ts';
+import { numberIn, withField, type ClusterVerb } from './verb.ts';
+
+/** The control server writes amounts as decimal strings. */
+type Json<Value> = { readonly [Key in keyof Value]: Value[Key] extends bigint ? string : Value[Key] };
+
+const standIn = (): Argument => new Argument('<stand-in>', "Id or alias of a node in the graph's file");
+const pathOf = (kind: string, ref: string | undefined, action: string): string =>
+  `/cluster/network/${kind}/${encodeURIComponent(ref ?? '')}/${action}`;
+/** An amount without a unit is in sat, as in all commands. */
+const inSat = (text: unknown): unknown => (typeof text === 'string' && !/[a-z]{2}/i.test(text) ? `${text} sat` : text);
+const msat = (digits: string): string => formatMsat(BigInt(digits));
+
+const network: ClusterVerb = {
+  name: 'network',
+  summary: 'Show the largest stand-in nodes, and the HTLCs that stand-ins hold',
+  example: 'runnel cluster network',
+  async run({ cluster }) {
+    const json = (await cluster.request('GET', '/cluster/network')) as {
+      numNodes: number;
+      largest: Json<StandIn>[];
+      held: Json<HeldHtlc>[];
+    };
+    const nodes = json.largest.map((node) => [
+      node.originalId,
+      node.nodeId.slice(0, 12),
+      node.alias,
+      formatSat(BigInt(node.capacitySat)),
+      node.offline ? 'offline' : 'online',
+    ]);
+    const held = json.held.map((htlc) => [
+      htlc.paymentHash,
+      htlc.nodeId.slice(0, 12),
+      msat(htlc.amountMsat),
+      `${htlc.secondsLeft} s`,
+    ]);
+    const text = [
+      section(
+        `the largest of ${json.numNodes} stand-ins with enabled channels`,
+        table(['ID IN THE FILE', 'ID HERE', 'ALIAS', 'CAPACITY', 'STATE'], nodes, 'none'),
+      ),
+      section('held HTLCs', table(['PAYMENT HASH', 'HELD BY', 'AMOUNT', 'FOR'], held, 'none')),
+    ];
+    return { json, text: text.join('\n\n') };
+  },
+};
+
+const invoice: ClusterVerb = {
+  name: 'network-invoice',
+  summary: 'Make a stand-in issue an invoice',
+  example: 'runnel cluster network-invoice ACINQ 200000',
+  args: [standIn(), new Argument('[amount]', 'Amount in sat, or with a unit (default: the payer chooses)')],
+  async run({ args: [node, amount], cluster }) {
+    const json = await cluster.request('POST', pathOf('nodes', node, 'invoice'), { amountMsat: inSat(amount) });
+    return { json, text: (json as { invoice: string }).invoice };
+  },
+};
+
+const pay: ClusterVerb = {
+  name: 'network-pay',
+  summary: 'Make a stand-in pay an invoice',
+  example: 'runnel cluster network-pay ACINQ lnbcrt1…',
+  args: [
+    standIn(),
+    new Argument('<invoice>', 'The invoice'),
+    new Argument('[amount]', 'Amount in sat, if the invoice has none'),
+  ],
+  async run({ args: [node, text, amount], cluster }) {
+    const terms = { invoice: text, amountMsat: inSat(amount) };
+    const json = (await cluster.request('POST', pathOf('nodes', node, 'pay'), terms)) as Json<StandInPayment>;
+    const attempts = counted(json.attempts.length, 'attempt');
+    const paid = `Paid ${msat(json.amountMsat)} for a fee of ${msat(json.feeMsat)}, in ${attempts}.`;
+    return { json, text: json.failure === undefined ? paid : `Failed after ${attempts}: ${json.failure.message}` };
+  },
+};
+
+const set: ClusterVerb = {
+  name: 'network-set',
+  summary: 'Set the conditions of one stand-in, or of one channel in the graph',
+  description:
+    'The names are offline, latencyMs, heldShare and heldSeconds. A channel also has balanceOf with balanceMsat.',
+  example: 'runnel cluster network-set ACINQ heldSeconds=10m',
+  args: [
+    new Argument('<target>', 'Id or alias of a stand-in, or a short channel id such as 800000x1x0'),
+    new Argument('<name=value...>', 'The conditions').argParser(withField),
+  ],
+  async run({ args: [target = '', conditions], cluster }) {
+    const kind = /^([0-9]+[x:][0-9]+[x:][0-9]+|[0-9]{13,20})$/.test(target) ? 'channels' : 'nodes';
+    const json = await cluster.request('POST', pathOf(kind, target, 'set'), conditions as unknown as object);
+    return { json, text: `${target} has these conditions from now on.` };
+  },
+};
+
+const release: ClusterVerb = {
+  name: 'network-release',
+  summary: 'Let the HTLCs that stand-ins hold go on',
+  example: 'runnel cluster network-release',
+  async run({ cluster }) {
+    const json = (await cluster.request('POST', '/cluster/network/release', {})) as { numHtlcs: number };
+    return { json, text: `Released ${counted(json.numHtlcs, 'HTLC')}.` };
+  },
+};
+
+const traffic: ClusterVerb = {
+  name: 'network-traffic',
+  summary: 'Let stand-ins pay each other, and show what your nodes earn',
+  description:
+    'Payers and payees are drawn in proportion to their capacity. This is a model of demand, and no forecast.',
+  example: 'runnel cluster network-traffic 1000 --max 100000',
+  args: [new Argument('<payments>', 'Number of payments; ten are in flight at a time')],
+  options: [
+    new Option('--min <amount>', 'Smallest payment, in sat (default: 100)'),
+    new Option('--max <amount>', 'Largest payment, in sat (default: 1000000)'),
+    new Option('--payers <stand-ins...>', 'Only these pay'),
+    new Option('--payees <stand-ins...>', 'Only these are paid'),
+  ],
+  async run({ args: [payments], options: { min, max, payers, payees }, cluster, say }) {
+    const demand = {
+      payments: numberIn(payments),
+      minAmountMsat: inSat(min),
+      maxAmountMsat: inSat(max),
+      payers,
+      payees,
+    };
+    say('The stand-ins pay in real time, about ten payments a second …');
+    const json = (await cluster.request('POST', '/cluster/network/traffic', demand)) as Omit<
+      TrafficReport,
+      'earnings'
+    > & {
+      earnings: Json<Earning>[];
+    };
+    const rows = json.earnings.map((each) => [
+      each.node,
+      each.shortChannelId,
+      each.forwards,
+      each.failures,
+      msat(each.amountMsat),
+      msat(each.feeMsat),
+    ]);
+    const earned = table(
+      ['NODE', 'OUT OVER', 'FORWARDS', 'FAILURES', 'AMOUNT', 'FEES'],
+      rows,
+      'No payment has passed your nodes.',
+    );
+    const held = json.inFlight === 0 ? '' : `, and ${json.inFlight} are still in flight`;
+    return { json, text: `${counted(json.succeeded, 'payment')} arrived, ${json.failed} failed${held}.\n\n${earned}` };
+  },
+};
+
+export const networkVerbs: readonly ClusterVerb[] = [network, invoice, pay, set, release, traffic];

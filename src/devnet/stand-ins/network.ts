@@ -1,0 +1,149 @@
+/** A network of stand-ins: puts its parts together, saves and restores its state, and checks its balances. */
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { once } from '../../../protocols/once.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import type { RandomBytes } from '../../common/runtime/clock.ts';
+import { MeshError } from '../testing/mesh-error.ts';
+import { NetworkConditions } from './conditions.ts';
+import { Gateways } from './gateways.ts';
+import { HiddenBalances } from './hidden-balances.ts';
+import type { KeyedGraph } from './keyed-graph.ts';
+import type { Model } from './model.ts';
+import { Payers, type PayerParts } from './payers.ts';
+import { Relay, type RelayParts } from './relay.ts';
+import type { SavedNetwork } from './saved.ts';
+import { credit, emptyState, type NetworkState } from './state.ts';
+
+/** The network needs these from its mesh. */
+export interface Surroundings extends Pick<RelayParts, 'clocks'> {
+  readonly randomBytes: RandomBytes;
+  /** Whether the mesh has a gateway for the node with this id in the file. */
+  hasGateway(fileId: NodeId): boolean;
+}
+
+/** The parts that a revert replaces. */
+export interface Run extends PayerParts {
+  /** The router needs a graph of its own, which is made when a stand-in first pays. */
+  readonly payers: () => Payers;
+  /** Aborted when the run ends. */
+  readonly signal: AbortSignal;
+}
+
+export const fingerprintOf = ({ image }: KeyedGraph): string => hexOf(sha256(image));
+
+export class StandInNetwork {
+  readonly keyed: KeyedGraph;
+  readonly model: Model;
+  readonly gateways = new Gateways((node, message) => this.#run.relay.fromGateway(node, message));
+  readonly surroundings: Surroundings;
+  readonly #fingerprint = once(() => fingerprintOf(this.keyed));
+  #ending = new AbortController();
+  #numSuspensions = 0;
+  #run: Run;
+
+  constructor(keyed: KeyedGraph, model: Model, surroundings: Surroundings) {
+    this.keyed = keyed;
+    this.model = model;
+    this.surroundings = surroundings;
+    this.#run = this.#begin(emptyState());
+  }
+
+  /** Throws `MeshError` while the mesh is stopped. */
+  get run(): Run {
+    this.#run.signal.throwIfAborted();
+    return this.#run;
+  }
+
+  /** Ends all timers, and rejects the calls that wait for a payment. */
+  stop(): void {
+    this.#run.relay.stop();
+    this.#ending.abort(
+      new MeshError('mesh_stopped', 'the mesh was stopped, reverted or warped, or has taken a snapshot'),
+    );
+  }
+
+  save(): SavedNetwork {
+    const { state, clock } = this.#run;
+    for (const [hash, { expiresAtMs }] of Object.entries(state.invoices))
+      if (expiresAtMs <= clock.now()) delete state.invoices[hash];
+    const { seed } = this.keyed;
+    return { version: 1, seed, model: this.model, fingerprint: this.#fingerprint(), state: encodeJson(state) };
+  }
+
+  restore({ state }: SavedNetwork): void {
+    this.stop();
+    this.#ending = new AbortController();
+    this.#run = this.#begin(decodeJson(state) as NetworkState);
+  }
+
+  /** Ends the holds that are under way, and begins none while `work` runs. */
+  async withoutHolds<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.run.relay.release();
+    this.#numSuspensions += 1;
+    try {
+      return await work();
+    } finally {
+      this.#numSuspensions -= 1;
+    }
+  }
+
+  /** Returns what a node's real channels have gained by the HTLCs of its stand-in. That is 0 except for a gateway. */
+  bridgedMsat(nodeId: NodeId): Msat {
+    return this.#run.state.bridgedMsat[this.keyed.graph.nodeIndex(nodeId) ?? -1] ?? 0n;
+  }
+
+  /** Checks that each channel holds its capacity, and that each stand-in has what its payments and fees explain. */
+  faults(): string[] {
+    const { keyed, balances, state, relay } = this.#run;
+    const { length } = relay.htlcs;
+    if (length > 0) return [`the stand-ins have ${length} HTLCs in flight`];
+    const faults: string[] = [];
+    const heldMsat = { ...state.bridgedMsat };
+    for (const [key, movedMsat] of Object.entries(state.movedMsat)) {
+      const edge = Number(key);
+      const [ownMsat, otherMsat] = [balances.at(edge), balances.at(edge ^ 1)];
+      credit(heldMsat, keyed.source(edge), movedMsat);
+      if (ownMsat < 0n || ownMsat + otherMsat !== keyed.capacityMsat(edge))
+        faults.push(`channel ${formatScid(keyed.shortChannelId(edge))} holds ${ownMsat} and ${otherMsat} msat`);
+    }
+    for (const node of Object.keys({ ...heldMsat, ...state.gainedMsat }).map(Number)) {
+      const offMsat = (heldMsat[node] ?? 0n) - (state.gainedMsat[node] ?? 0n);
+      if (offMsat !== 0n)
+        faults.push(`stand-in ${keyed.fileId(node)} has ${offMsat} msat more than its payments explain`);
+    }
+    return faults;
+  }
+
+  #begin(state: NetworkState): Run {
+    const { keyed, model, gateways } = this;
+    const { clocks, randomBytes, hasGateway } = this.surroundings;
+    const isGatewayUp = (node: number): boolean | undefined =>
+      hasGateway(keyed.fileId(node)) ? gateways.isReady(node) : undefined;
+    const graphState = {
+      keyed,
+      state,
+      balances: new HiddenBalances(keyed.graph, keyed.seed, model.balances, state.movedMsat),
+      conditions: new NetworkConditions(keyed, model, state, isGatewayUp),
+    };
+    const relay = new Relay({
+      ...graphState,
+      clocks,
+      tellGateway: (node, message) => gateways.tell(node, message),
+      mayHold: () => this.#numSuspensions === 0,
+    });
+    const parts = { ...graphState, relay, gateways, clock: clocks.work, randomBytes };
+    return { ...parts, payers: once(() => new Payers(parts)), signal: this.#ending.signal };
+  }
+}
+
+/** Resolves as the work does, unless the run ends first. */
+export function within<Result>({ signal }: Run, work: Promise<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    signal.addEventListener('abort', onAbort);
+    void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}
