@@ -52,9 +52,6 @@ export async function loadSigner(
     });
   }
   const origin = words !== undefined ? 'restored' : isAbsent ? 'new' : 'found';
-  return {
-    signer: createSigner(seedFromMnemonic(mnemonic), network, nodeKey),
-    origin,
-    birthHeight: written?.birthHeight,
-  };
+  const signer = createSigner(seedFromMnemonic(mnemonic), network, nodeKey);
+  return { signer, origin, birthHeight: written?.birthHeight };
 }

@@ -107,10 +107,10 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
  * `invalid_onion_blinding`. Attribution data is dropped, because blinded hops do not report their hold times
  * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
  */
-function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
-  if (pathKey === undefined) return removal;
+export function masked(htlc: Pick<HtlcDetails, 'pathKey' | 'onionRoutingPacket'>, removal: HtlcRemoval): HtlcRemoval {
+  if (htlc.pathKey === undefined) return removal;
   if (removal.kind === 'fulfilled') return { kind: 'fulfilled', paymentPreimage: removal.paymentPreimage };
-  const sha256OfOnion = digestOf(onionRoutingPacket);
+  const sha256OfOnion = digestOf(htlc.onionRoutingPacket);
   return { kind: 'malformed', sha256OfOnion, failureCode: codeOf({ type: 'invalid_onion_blinding', sha256OfOnion }) };
 }
 

@@ -7,7 +7,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { CHAIN_HASHES } from '../../../src/bitcoin/chain/chain-hashes.ts';
 import { announcementOf, gossipKeys, nodeAnnouncementOf, planChannels, updateOf } from '../gossip/signed-gossip.ts';
 import type { ChannelPlan, GossipKeys } from '../gossip/signed-gossip.ts';
-import { MAINNET, readGraphRows } from '../routing/graph-csv.ts';
+import { mainnetRows } from '../routing/graph-rows.ts';
 
 export const chainHash = bytesOf(CHAIN_HASHES.main);
 const DAY = 86_400;
@@ -43,7 +43,7 @@ export class ServedGraph {
   /** Takes so many of mainnet's channels, at even distances in its list. */
   constructor(numChannels: number, hasFlaws: boolean) {
     this.#hasFlaws = hasFlaws;
-    const all = readGraphRows(MAINNET);
+    const all = mainnetRows();
     const step = all.length / Math.min(numChannels, all.length);
     const rows = all.filter((_, index) => index % step < 1);
     const scidOf = (index: number): bigint =>

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import { DATABASE_FILE } from '../../../src/daemon/data-files.ts';
-import { MAINNET, readGraphRows } from '../routing/graph-csv.ts';
+import { mainnetRows } from '../routing/graph-rows.ts';
 import { percentile, table } from '../shared/figures.ts';
 import { fundingPlace } from './funded-chain.ts';
 import { fillStore, note, tell } from './gossip-bench.ts';
@@ -19,7 +19,7 @@ const LOADING = fileURLToPath(new URL('gossip-loading.js', import.meta.url));
  * Fills a store with so many channels of mainnet's, loads it from its image and without one, and prints what that took.
  */
 export function measureLoad(folder: string, numChannels: number): void {
-  const plans = planChannels(readGraphRows(MAINNET).slice(0, numChannels), fundingPlace);
+  const plans = planChannels(mainnetRows().slice(0, numChannels), fundingPlace);
   note(`signing the gossip of ${plans.length} channels ...`);
   const dataDir = join(folder, 'known');
   mkdirSync(dataDir, { mode: 0o700 });

@@ -9,7 +9,7 @@ import { openChannels, waitForChannels } from '../../../src/devnet/cluster/open-
 import { channelsOf, range } from '../../../src/devnet/cluster/topology.ts';
 import { forEachLimited } from '../../../src/devnet/cluster/wait.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
-import { MAINNET, readGraphRows } from '../routing/graph-csv.ts';
+import { mainnetRows } from '../routing/graph-rows.ts';
 import { percentile, table } from '../shared/figures.ts';
 import { costOf } from './cost.ts';
 import { fundChannels, fundingPlace } from './funded-chain.ts';
@@ -28,7 +28,7 @@ export interface Mesh {
 
 /** Starts so many nodes, in a small world of channels of their own, which know so many of mainnet's channels. */
 export async function startMesh(bench: Bench, numNodes: number, numChannels: number): Promise<Mesh> {
-  const plans = planChannels(readGraphRows(MAINNET).slice(0, numChannels), fundingPlace);
+  const plans = planChannels(mainnetRows().slice(0, numChannels), fundingPlace);
   const told = tell(plans);
   note(`funding ${plans.length} channels of mainnet's ...`);
   const chain = await bench.startChain();

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
-import { MAINNET, readGraphRows } from '../routing/graph-csv.ts';
+import { mainnetRows } from '../routing/graph-rows.ts';
 import { table } from '../shared/figures.ts';
 import { meter, residentMb } from '../shared/usage.ts';
 import { fundChannels, fundingPlace } from './funded-chain.ts';
@@ -13,7 +13,7 @@ const PATIENCE_MS = 600_000;
 
 /** Runs it with so many channels of mainnet's and so many nodes that know them; prints what it took. */
 export async function measureWholeGraph(bench: Bench, numChannels: number, numSources: number): Promise<void> {
-  const plans = planChannels(readGraphRows(MAINNET).slice(0, numChannels), fundingPlace);
+  const plans = planChannels(mainnetRows().slice(0, numChannels), fundingPlace);
   note(`signing the gossip of ${plans.length} channels ...`);
   const told = tell(plans);
   const messages = [...told.channels.flatMap(({ announcement, updates }) => [announcement, ...updates]), ...told.nodes];

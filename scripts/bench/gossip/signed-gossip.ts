@@ -3,7 +3,6 @@
  * chain, is not as it is.
  */
 import { createHash } from 'node:crypto';
-import { compare } from 'uint8arrays';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import {
@@ -13,9 +12,9 @@ import {
 } from '../../../protocols/gossip/channel-announcement.ts';
 import { signChannelUpdate } from '../../../protocols/gossip/channel-update.ts';
 import { signNodeAnnouncement } from '../../../protocols/gossip/node-announcement.ts';
-import type { NodeId } from '../../../protocols/units.ts';
+import { KeyedGraph } from '../../../src/devnet/stand-ins/keyed-graph.ts';
 import type { Direction, EdgePolicy } from '../../../src/lightning/routing/graph/channel.ts';
-import type { GraphRow } from '../routing/graph-csv.ts';
+import type { GraphRow } from '../routing/graph-rows.ts';
 
 const NO_FEATURES = new Uint8Array();
 const DAY = 24 * 60 * 60;
@@ -40,11 +39,8 @@ export interface ChannelPlan {
 }
 
 /** Keys that follow from a name. */
-export function gossipKeys(name: string): GossipKeys {
-  const [nodeSecret, bitcoinSecret] = ['node', 'bitcoin'].map((use) => sha256(`${use} ${name}`)) as [
-    Uint8Array,
-    Uint8Array,
-  ];
+export function gossipKeys(name: string, nodeSecret = sha256(`node ${name}`)): GossipKeys {
+  const bitcoinSecret = sha256(`bitcoin ${name}`);
   return {
     publicKey: secp256k1.publicKey(nodeSecret),
     bitcoinKey: secp256k1.publicKey(bitcoinSecret),
@@ -53,23 +49,21 @@ export function gossipKeys(name: string): GossipKeys {
   };
 }
 
-/** The channels of the rows between nodes with keys of their own; `scidOf` says where each is to lie. */
+/** Plans the channels of the rows between stand-ins. `scidOf` says where each is to lie. */
 export function planChannels(rows: readonly GraphRow[], scidOf: (index: number) => bigint): ChannelPlan[] {
-  const known = new Map<NodeId, GossipKeys>();
-  const keysOf = (nodeId: NodeId): GossipKeys => {
-    const keys = known.get(nodeId) ?? gossipKeys(nodeId);
-    known.set(nodeId, keys);
-    return keys;
-  };
-  return rows.map(({ channel, policies }, index) => {
-    const ends = [keysOf(channel.nodeId1), keysOf(channel.nodeId2)] as const;
-    const areSwapped = compare(ends[0].publicKey, ends[1].publicKey) > 0;
+  const keyed = new KeyedGraph('gossip');
+  for (const { channel, policies } of rows)
+    keyed.addChannel({ ...channel, ends: [channel.nodeId1, channel.nodeId2], policies });
+  const known: GossipKeys[] = [];
+  const keysOf = (node: number): GossipKeys => (known[node] ??= gossipKeys(keyed.fileId(node), keyed.secretKey(node)));
+  return rows.map(({ channel }, index) => {
+    const ends = [keysOf(keyed.source(2 * index)), keysOf(keyed.source(2 * index + 1))] as const;
     return {
       shortChannelId: scidOf(index),
       capacitySat: channel.capacityMsat / 1000n,
       script: fundingOutput(ends[0].bitcoinKey, ends[1].bitcoinKey).scriptPubkey,
-      ends: areSwapped ? [ends[1], ends[0]] : ends,
-      policies: areSwapped ? [policies[1], policies[0]] : policies,
+      ends,
+      policies: [keyed.policy(2 * index), keyed.policy(2 * index + 1)],
     };
   });
 }

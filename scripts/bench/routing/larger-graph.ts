@@ -4,7 +4,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { directionOf } from '../../../src/lightning/routing/graph/channel.ts';
-import type { GraphRow } from './graph-csv.ts';
+import type { GraphRow } from './graph-rows.ts';
 
 /** One channel in so many leads to another copy. */
 const CROSSING = 4;

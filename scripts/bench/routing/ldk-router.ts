@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import * as ldk from 'lightningdevkit';
 import { fromString, toString } from 'uint8arrays';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { GraphRow } from './graph-csv.ts';
+import type { GraphRow } from './graph-rows.ts';
 import { rapidGossipSnapshot } from './rapid-gossip.ts';
 
 export interface LdkRequest {

@@ -14,8 +14,8 @@ import { findPath } from '../../../src/lightning/routing/search/find-path.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../src/lightning/routing/weights.ts';
 import { countArgument } from '../shared/arguments.ts';
 import { memoryMB, percentile, plot, table } from '../shared/figures.ts';
-import { addRows, MAINNET, readGraphRows, withoutContradictions } from './graph-csv.ts';
 import { localChannelsOf, pairsOf, type Pair } from './graph-pairs.ts';
+import { addRows, mainnetRows, withoutContradictions } from './graph-rows.ts';
 import { largerGraph } from './larger-graph.ts';
 import { LdkRouter, type LdkRoute, type LdkScoring } from './ldk-router.ts';
 import { FEES, FINAL_CLTV_DELTA, MAX_CLTV_DELTA, MAX_PARTS, maxFeeOf } from './terms.ts';
@@ -154,7 +154,7 @@ const HEADS = [
   'fee less / equal / more / LDK finds none',
 ];
 
-const rows = withoutContradictions(readGraphRows(MAINNET));
+const rows = withoutContradictions(mainnetRows());
 
 const before = memoryMB();
 const graph = addRows(new ChannelGraph(), rows);

@@ -6,7 +6,7 @@ import { fromString } from 'uint8arrays';
 import { bigsize } from '../../../protocols/wire/bigsize.ts';
 import { Writer } from '../../../protocols/wire/writer.ts';
 import type { EdgePolicy } from '../../../src/lightning/routing/graph/channel.ts';
-import type { GraphRow } from './graph-csv.ts';
+import type { GraphRow } from './graph-rows.ts';
 
 /** Of Bitcoin's mainnet, in the order of the wire. */
 const CHAIN_HASH = '6fe28c0ab6f1b372c1a6a246ae63f74f931e8365e15a089c68d6190000000000';

@@ -13,16 +13,17 @@
  */
 import { parseArgs } from 'node:util';
 import type { NodeId } from '../../../protocols/units.ts';
+import { HiddenBalances } from '../../../src/devnet/stand-ins/hidden-balances.ts';
 import { HashSeeded } from '../../../src/devnet/testing/seeded.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
 import { DEFAULT_WEIGHTS } from '../../../src/lightning/routing/weights.ts';
-import { addRows, MAINNET, readGraphRows, withoutContradictions } from '../routing/graph-csv.ts';
 import { pairsOf, type Pair } from '../routing/graph-pairs.ts';
+import { addRows, mainnetRows, withoutContradictions } from '../routing/graph-rows.ts';
 import { LdkRouter } from '../routing/ldk-router.ts';
 import { FEES, MAX_PARTS } from '../routing/terms.ts';
 import { countArgument, refuseArgument } from '../shared/arguments.ts';
 import { percentile, table } from '../shared/figures.ts';
-import { DISTRIBUTIONS, HiddenBalances, type Distribution } from './hidden-balances.ts';
+import { fill } from './own-channels.ts';
 import { ldkPayer, runnelPayer, type Paid, type Payer } from './paying.ts';
 import { couldArrive } from './true-flow.ts';
 
@@ -33,6 +34,8 @@ const { positionals, values } = parseArgs({
 const count = countArgument(positionals[0], 3_000, 'a number of payments');
 const ldkCount = Math.min(count, Number(values.ldk));
 if (!Number.isInteger(ldkCount)) refuseArgument('--ldk with a number of payments', values.ldk);
+const DISTRIBUTIONS = ['uniform', 'probed'] as const;
+type Distribution = (typeof DISTRIBUTIONS)[number];
 const AMOUNTS_SAT = [10_000n, 100_000n, 1_000_000n];
 const AIM_SAT = 100_000n;
 /** Nodes as large as one that pays often. */
@@ -76,6 +79,8 @@ const show = (text: string): void =>
   void process.stderr.write(process.stderr.isTTY ? `\r\u001b[K${text}` : `${text}\n`);
 const hide = (): void => void (process.stderr.isTTY && show(''));
 const newGraph = (): ChannelGraph => addRows(new ChannelGraph(), rows);
+const draw = (distribution: Distribution): HiddenBalances =>
+  new HiddenBalances(newGraph(), 'simulate', distribution, {});
 
 /**
  * Payments of random nodes to random nodes, as many of each amount; and how many more could not have arrived as the
@@ -100,7 +105,7 @@ function paymentsOver(balances: HiddenBalances): {
     const { payee } = next();
     const amountSat = AMOUNTS_SAT[payments.length % AMOUNTS_SAT.length] ?? 0n;
     if (payer === payee) continue;
-    balances.fill(payer);
+    fill(balances, payer);
     if (couldArrive(balances, payer, payee, amountSat * 1_000n, MAX_PARTS)) payments.push({ payer, payee, amountSat });
     else impossible++;
   }
@@ -110,15 +115,14 @@ function paymentsOver(balances: HiddenBalances): {
 function simulate(
   { name, payer: payerOf, count: most }: Kind,
   payments: readonly Payment[],
-  drawn: HiddenBalances,
+  balances: HiddenBalances,
 ): Outcome[] {
-  const balances = drawn.copy(newGraph());
   const payers = new Map<NodeId, Payer>();
   return payments.slice(0, most).map(({ payer: self, payee, amountSat }, index) => {
     if (index % 100 === 0) show(`${name}: payment ${index} of ${most}`);
     const payer = payers.get(self) ?? payerOf(balances, self);
     payers.set(self, payer);
-    balances.fill(self);
+    fill(balances, self);
     const paid = payer(payee, amountSat * 1_000n);
     return {
       ...paid,
@@ -217,7 +221,7 @@ function aimOf(all: readonly Figures[], balances: Distribution) {
 
 const BASELINE = 'cheapest first';
 const OWN = 'runnel';
-const rows = withoutContradictions(readGraphRows(MAINNET));
+const rows = withoutContradictions(mainnetRows());
 const ldkWith = ldkCount === 0 ? undefined : await LdkRouter.load(rows);
 const kinds: readonly Kind[] = [
   { name: BASELINE, count, payer: (balances, self) => runnelPayer(balances, self, FEES, MAX_PARTS) },
@@ -239,11 +243,10 @@ const figures: Figures[] = [];
 const aims: NonNullable<ReturnType<typeof aimOf>>[] = [];
 for (const distribution of DISTRIBUTIONS) {
   show(`balances ${distribution}: drawn`);
-  const drawn = HiddenBalances.draw(newGraph(), distribution);
-  const { payments, impossible } = paymentsOver(drawn);
+  const { payments, impossible } = paymentsOver(draw(distribution));
   const runs = kinds.map((kind) => {
     const since = performance.now();
-    const outcomes = simulate(kind, payments, drawn);
+    const outcomes = simulate(kind, payments, draw(distribution));
     return { kind, outcomes, seconds: (performance.now() - since) / 1_000 };
   });
   const all = runs.filter(({ kind }) => kind.count === count);

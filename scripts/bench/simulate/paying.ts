@@ -1,6 +1,7 @@
 /** Payments over balances that nobody knows, until they arrive or nothing is left to try. */
 import type { Route } from '../../../machines/payment/route.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { HiddenBalances } from '../../../src/devnet/stand-ins/hidden-balances.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { requestBeside } from '../../../src/lightning/payments/sending/search-routes.ts';
 import { htlcsOf } from '../../../src/lightning/routing/hop-payloads.ts';
@@ -11,7 +12,14 @@ import { Router } from '../../../src/lightning/routing/router.ts';
 import type { Weights } from '../../../src/lightning/routing/weights.ts';
 import type { LdkPath, LdkRouter } from '../routing/ldk-router.ts';
 import { FINAL_CLTV_DELTA, MAX_CLTV_DELTA, MAX_PARTS, maxFeeOf } from '../routing/terms.ts';
-import type { HiddenBalances, HopLoad } from './hidden-balances.ts';
+import { edgeOf, ownChannels } from './own-channels.ts';
+
+/** A hop of a route, with the amount that it shall carry. */
+interface HopLoad {
+  readonly from: NodeId;
+  readonly shortChannelId: bigint;
+  readonly amountMsat: bigint;
+}
 
 /** A payer has lost patience after this many attempts. */
 const MOST_ATTEMPTS = 30;
@@ -47,6 +55,10 @@ interface Strategy<AnyRoute> {
 
 function pay<AnyRoute>(balances: HiddenBalances, amountMsat: bigint, strategy: Strategy<AnyRoute>): Paid {
   const out: AnyRoute[] = [];
+  const resolve = (loads: readonly HopLoad[], isFulfilled: boolean): void => {
+    for (const load of loads)
+      balances.resolve(edgeOf(balances, load.shortChannelId, load.from), load.amountMsat, isFulfilled);
+  };
   let [attempts, htlcs] = [0, 0];
   while (attempts < MOST_ATTEMPTS) {
     const routes = strategy.find(out);
@@ -54,17 +66,23 @@ function pay<AnyRoute>(balances: HiddenBalances, amountMsat: bigint, strategy: S
     attempts++;
     htlcs += routes.length;
     for (const route of routes) {
-      const place = balances.hold(strategy.loadsOf(route));
-      if (place === undefined) out.push(route);
-      else strategy.failed(route, place);
+      const loads = strategy.loadsOf(route);
+      const place = loads.findIndex(
+        (load) => !balances.offer(edgeOf(balances, load.shortChannelId, load.from), load.amountMsat),
+      );
+      if (place === -1) out.push(route);
+      else {
+        resolve(loads.slice(0, place), false);
+        strategy.failed(route, place);
+      }
     }
     if (out.reduce((sum, route) => sum + strategy.amountOf(route), 0n) < amountMsat) continue;
-    balances.settle();
+    resolve(out.flatMap(strategy.loadsOf), true);
     for (const route of out) strategy.settled(route);
     const feeMsat = out.reduce((sum, route) => sum + strategy.feeOf(route), 0n);
     return { attempts, htlcs, arrived: { feeMsat, cltvDelta: Math.max(...out.map(strategy.cltvOf)) } };
   }
-  balances.release();
+  resolve(out.flatMap(strategy.loadsOf), false);
   return { attempts, htlcs };
 }
 
@@ -79,7 +97,7 @@ export function runnelPayer(balances: HiddenBalances, self: NodeId, weights: Wei
     graph: balances.graph,
     liquidity: new MissionControl(new VirtualClock(1e12)),
     weights,
-    localChannels: () => balances.localChannels(self),
+    localChannels: () => ownChannels(balances, self),
   });
   return (payee, amountMsat) => {
     let request: RouteRequest = {
@@ -98,9 +116,8 @@ export function runnelPayer(balances: HiddenBalances, self: NodeId, weights: Wei
       },
       loadsOf: (route) => {
         const htlcs = htlcsOf(route);
-        return route.hops.map(({ nodeId, shortChannelId }, index) => ({
+        return route.hops.map(({ shortChannelId }, index) => ({
           from: route.hops[index - 1]?.nodeId ?? self,
-          to: nodeId,
           shortChannelId,
           amountMsat: htlcs[index]?.amountMsat ?? 0n,
         }));
@@ -143,8 +160,7 @@ export function ldkPayer(balances: HiddenBalances, self: NodeId, router: LdkRout
         });
         return route?.paths ?? [];
       },
-      loadsOf: ({ hops }) =>
-        hops.map(({ nodeId, ...hop }, index) => ({ from: hops[index - 1]?.nodeId ?? self, to: nodeId, ...hop })),
+      loadsOf: ({ hops }) => hops.map((hop, index) => ({ from: hops[index - 1]?.nodeId ?? self, ...hop })),
       amountOf: (path) => path.amountMsat,
       feeOf: (path) => path.feeMsat,
       cltvOf: (path) => path.cltvDelta,

@@ -1,7 +1,7 @@
 /** Tells whether a payment could arrive at all, for an observer who knows every balance. */
 import type { NodeId } from '../../../protocols/units.ts';
+import type { HiddenBalances } from '../../../src/devnet/stand-ins/hidden-balances.ts';
 import { POLICY_KNOWN } from '../../../src/lightning/routing/graph/graph-arrays.ts';
-import type { HiddenBalances } from './hidden-balances.ts';
 
 /**
  * The search first takes routes that can carry much. It lowers the bound down to this part of the amount, and then
@@ -15,21 +15,22 @@ const FINEST = 1_000;
  * paid.
  */
 export function couldArrive(
-  { graph, balances }: HiddenBalances,
+  balances: Pick<HiddenBalances, 'graph' | 'at'>,
   payer: NodeId,
   payee: NodeId,
   amountMsat: bigint,
   maxParts: number,
 ): boolean {
+  const { graph } = balances;
   const { ends, firstInto, nextInto, policyFlags, htlcMaximum } = graph.arrays();
   const [source, target] = [graph.nodeIndex(payer), graph.nodeIndex(payee)];
   if (source === undefined || target === undefined) return false;
   // The flow over each edge, minus the flow over the opposite edge.
-  const flow = new Float64Array(balances.length);
+  const flow = new Float64Array(2 * graph.channelSlots);
   const via = new Int32Array(graph.nodeSlots);
   const mostOf = (edge: number): number =>
     policyFlags[edge] === POLICY_KNOWN
-      ? Math.min(balances[edge] as number, maxParts * (htlcMaximum[edge] as number))
+      ? Math.min(Number(balances.at(edge)), maxParts * (htlcMaximum[edge] as number))
       : 0;
   const roomOf = (edge: number): number => mostOf(edge) - (flow[edge] as number);
 

@@ -34,9 +34,7 @@ export interface DaemonOptions {
   /** With this, the process is an adapter that runs another implementation and answers Runnel's API for it. */
   readonly implementation?: Implementation | undefined;
   /** With this, the process is the gateway of a stand-in. */
-  readonly gateway?:
-    | (Pick<ProcessOptions, 'onChannel'> & { readonly standsFor: string; readonly nodeKey: string })
-    | undefined;
+  readonly gateway?: (Pick<ProcessOptions, 'onChannel'> & Record<'standsFor' | 'nodeKey', string>) | undefined;
 }
 
 export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOptions> {
@@ -162,21 +160,8 @@ export abstract class DaemonProcess<Options extends DaemonOptions = DaemonOption
   }
 }
 
-function spawnDaemon(
-  group: ProcessGroup,
-  {
-    name,
-    dataDir,
-    logPath,
-    apiPort,
-    chain,
-    chainBackend,
-    chainPollMs = CHAIN_POLL_MS,
-    implementation,
-    gateway,
-  }: DaemonOptions,
-  flags: readonly string[],
-): ManagedProcess {
+function spawnDaemon(group: ProcessGroup, options: DaemonOptions, flags: readonly string[]): ManagedProcess {
+  const { name, dataDir, logPath, apiPort, chain, chainBackend, chainPollMs = CHAIN_POLL_MS, implementation } = options;
   // A daemon that was killed has left its file, which could be mistaken for the new one's.
   removeApiFile(dataDir);
   const backend =
@@ -194,8 +179,8 @@ function spawnDaemon(
     ...backend,
   };
   const args = Object.entries(config).flatMap(([flag, value]) => [flag, String(value)]);
-  if (gateway !== undefined) {
-    const { nodeKey, onChannel } = gateway;
+  if (options.gateway !== undefined) {
+    const { nodeKey, onChannel } = options.gateway;
     return group.start({ name, program: 'gateway', args: [nodeKey, ...args, ...flags], logPath, onChannel });
   }
   const program = implementation === undefined ? 'runneld' : 'adapter';

@@ -78,17 +78,8 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
     // The first client must already see the current mesh.
     await control.heard();
     await control.mesh();
-    const version = packageVersion();
-    const server = await startControlServer({
-      control,
-      topology,
-      snapshots,
-      standIns: cluster.standIns,
-      teaching,
-      port,
-      version,
-      logger,
-    });
+    const [version, network] = [packageVersion(), cluster.standIns?.commands()];
+    const server = await startControlServer({ control, topology, snapshots, network, teaching, port, version, logger });
     const close = async (): Promise<void> => {
       control.close();
       await server.close();

@@ -6,15 +6,13 @@ import { CLUSTER_FILE } from '../../daemon/data-files.ts';
 import type { ClusterStandIns } from '../stand-ins/cluster.ts';
 import type { ModelInput } from '../stand-ins/model.ts';
 import type { NetworkPlan } from '../stand-ins/saved.ts';
-import type { StandIn } from '../stand-ins/test-network.ts';
 import { faultsOf, openingBooks } from '../testing/processes/faults.ts';
 import { HashSeeded, scaled } from '../testing/seeded.ts';
 import { withoutGraph, type Topology } from '../topology/topology.ts';
 import type { Cluster } from './cluster.ts';
 import { nameOf } from './names.ts';
-import type { NodeProcess } from './node-process.ts';
 import type { ClusterOptions } from './options.ts';
-import { receivedBy, type PaymentOutcome } from './payments.ts';
+import { makePayment, type PaymentOutcome } from './payments.ts';
 import { renderOutcome, type Report } from './report.ts';
 import { takeFirstSnapshot, takeLaterSnapshot } from './snapshot.ts';
 import type { SavedMesh } from './snapshots/unpack.ts';
@@ -22,8 +20,8 @@ import { NETWORK_FILE } from './state.ts';
 import { range } from './topology.ts';
 
 const DEFAULT_NODES = 2;
-/** The first payments are of this size, to and from the largest stand-ins. */
-const [MIN_MSAT, MAX_MSAT, NUM_PARTNERS] = [1_000_000, 200_000_000, 500];
+/** The first payments are of this size, and go to the largest stand-ins. */
+const [MIN_MSAT, MAX_MSAT, NUM_PAYEES] = [1_000_000, 200_000_000, 500];
 
 /** Returns the stand-ins, if the cluster has a graph, and the topology that it is given, with its gateways. */
 export async function planGraph(
@@ -54,67 +52,31 @@ function keptIn(path: string | undefined): { readonly path: string; readonly sav
   return { path, saved: existsSync(file) ? (parseJson(readFileSync(file, 'utf8')) ?? {}) : undefined };
 }
 
-/** Pays stand-ins and is paid by them, in turn. A failed payment is no fault here, since the real network fails some. */
+/** Lets the user's nodes pay stand-ins. A failed payment is no fault here, since the real network fails some too. */
 export async function tryOutGraph(
   cluster: Cluster,
   standIns: ClusterStandIns,
   count: number,
   say: (text: string) => void,
 ): Promise<Report> {
-  const { network } = standIns;
-  const random = new HashSeeded(`${network.keyed.seed} payments`);
-  const own = cluster.nodes.filter(({ standsFor }) => standsFor === undefined);
-  const online = standIns
-    .commands(() => {})
-    .nodes()
-    .filter(({ offline }) => !offline);
-  const partners = online.slice(0, NUM_PARTNERS);
-  return network.withoutHolds(async () => {
-    const before = await takeFirstSnapshot(cluster);
-    const books = await openingBooks(cluster);
-    const outcomes: PaymentOutcome[] = [];
-    if (count > 0) say(count === 1 ? '1 payment:' : `${count} payments:`);
-    for (const index of range(0, own.length * partners.length === 0 ? 0 : count)) {
-      const [node, standIn] = [random.pick(own), random.pick(partners)];
-      const outcome = await payOnce(node, standIn, BigInt(scaled(random, MIN_MSAT, MAX_MSAT)), index % 2 === 0);
-      say(renderOutcome(outcome));
-      outcomes.push(outcome);
+  const random = new HashSeeded(`${standIns.network.keyed.seed} payments`);
+  const payers = cluster.nodes.filter(({ standsFor }) => standsFor === undefined);
+  const largest = standIns.commands().nodes().slice(0, NUM_PAYEES);
+  const payees = largest.filter(({ offline }) => !offline);
+  const [before, books] = [await takeFirstSnapshot(cluster), await openingBooks(cluster)];
+  const outcomes: PaymentOutcome[] = [];
+  await standIns.network.withoutHolds(async () => {
+    while (outcomes.length < count && payers.length * payees.length > 0) {
+      const [payer, payee] = [random.pick(payers), random.pick(payees)];
+      const amountMsat = BigInt(scaled(random, MIN_MSAT, MAX_MSAT));
+      const { invoice } = await payee.invoice({ amountMsat });
+      const to = { name: payee.nodeId.slice(0, 12), id: payee.nodeId, client: payer.client };
+      outcomes.push(await makePayment(payer, to, { kind: 'invoice', amountMsat, invoice }));
+      say(renderOutcome(outcomes.at(-1) as PaymentOutcome));
     }
-    const nodes = await takeLaterSnapshot(cluster, before);
-    const unpaid = outcomes.filter(
-      ({ status, amountMsat, receivedMsat }) => receivedMsat !== (status === 'succeeded' ? amountMsat : undefined),
-    );
-    const problems = unpaid.map(
-      (outcome) => `${renderOutcome(outcome)}, and ${outcome.to} received ${outcome.receivedMsat ?? 0n} msat`,
-    );
-    // The books can be compared only at rest, and an earlier run may have left a held payment.
-    const isAtRest = nodes.every(({ channels }) => channels.every(({ numHtlcs }) => numHtlcs === 0));
-    return { nodes, outcomes, problems: [...problems, ...(isAtRest ? await faultsOf(cluster, books) : [])] };
   });
-}
-
-async function payOnce(
-  node: NodeProcess,
-  standIn: StandIn,
-  amountMsat: bigint,
-  isOutgoing: boolean,
-): Promise<PaymentOutcome> {
-  const other = standIn.originalId.slice(0, 12);
-  const started = performance.now();
-  const { invoice, paymentHash } = await (isOutgoing ? standIn : node.client).invoice({ amountMsat });
-  const paid = isOutgoing ? await node.client.pay({ invoice: invoice ?? '' }) : await standIn.pay({ invoice });
-  const { status, feeMsat, failure } = paid;
-  const elapsedMs = Math.round(performance.now() - started);
-  const receivedMsat = isOutgoing ? standIn.receivedMsat(paymentHash) : await receivedBy(node, paymentHash);
-  return {
-    ...(isOutgoing ? { from: node.name, to: other } : { from: other, to: node.name }),
-    kind: 'invoice',
-    amountMsat,
-    status,
-    feeMsat,
-    parts: paid.attempts.flatMap((attempt) => (attempt.status === 'succeeded' ? [attempt.route.hops] : [])),
-    elapsedMs,
-    ...(failure && { failure: failure.message, reason: failure.code }),
-    ...(receivedMsat !== undefined && { receivedMsat }),
-  };
+  const nodes = await takeLaterSnapshot(cluster, before);
+  // The accounts can be compared only at rest, and an earlier run may have left a held payment.
+  const isAtRest = nodes.every(({ channels }) => channels.every(({ numHtlcs }) => numHtlcs === 0));
+  return { nodes, outcomes, problems: isAtRest ? await faultsOf(cluster, books) : [] };
 }

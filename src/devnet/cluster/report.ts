@@ -144,9 +144,7 @@ function paymentTable(nodes: readonly NodeSnapshot[], outcomes: readonly Payment
       formatMsat(outcome.feeMsat),
       outcome.elapsedMs,
       outcome.parts
-        .map((hops) =>
-          [outcome.from, ...hops.map(({ nodeId }) => names.get(nodeId) ?? nodeId.slice(0, 12))].join(' → '),
-        )
+        .map((hops) => [outcome.from, ...hops.map(({ nodeId: id }) => names.get(id) ?? id.slice(0, 12))].join(' → '))
         .join(' and '),
     ]),
     'none',

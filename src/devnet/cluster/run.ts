@@ -189,16 +189,7 @@ interface BringUp {
  * Starts the chain, the nodes and the dashboard. The dashboard comes this early so that the user can watch everything
  * that follows.
  */
-async function bringUp({
-  options,
-  settings,
-  edges,
-  group,
-  state,
-  progress,
-  flags,
-  network,
-}: BringUp): Promise<Running> {
+async function bringUp({ options, settings, edges, group, state, progress, ...given }: BringUp): Promise<Running> {
   const { seed, chain } = settings;
   const count = layoutOf(settings).nodes.length;
   const channels = edges.length === 1 ? '1 channel' : `${edges.length} channels`;
@@ -213,9 +204,8 @@ async function bringUp({
     state,
     settings,
     apiPorts: apiPortsOf(options, count + 1),
-    flags,
+    ...given,
     lndApi: options.lndApi,
-    network,
     chainBackend: options.chainBackend,
     mempool: options.mempool,
     onStarted: (name) => progress.say(`${name} is up`),

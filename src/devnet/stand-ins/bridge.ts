@@ -12,7 +12,7 @@ import { outgoingChannel } from '../../lightning/payments/forwarding/outgoing-ch
 import { htlcKey } from '../../lightning/payments/switch/htlc-key.ts';
 import { readOnion } from '../../lightning/payments/switch/onion-reader.ts';
 import { choose } from './forwarding.ts';
-import { onionKey, type AnnouncedChannel, type FromGateway, type Link, type ToGateway } from './messages.ts';
+import { onionKey, type FromGateway, type Link, type ToGateway } from './messages.ts';
 
 const REFERENCE = 'bridge/';
 const NO_UPDATE = new Uint8Array();
@@ -22,7 +22,6 @@ export class Bridge implements HtlcBridge {
   readonly #link: Link<FromGateway, ToGateway>;
   /** The incoming HTLCs that wait for the network's answer. */
   readonly #unanswered = new Map<string, HtlcLocation>();
-  #viewedVersion = -1;
 
   constructor(node: CoreParts, link: Link<FromGateway, ToGateway>) {
     this.#node = node;
@@ -86,11 +85,8 @@ export class Bridge implements HtlcBridge {
         return { type: 'ended', key, isPaid: notice.removal.kind === 'fulfilled' };
       case 'htlcFulfilled': {
         const { paymentPreimage, attribution } = notice;
-        return {
-          type: 'removed',
-          key,
-          removal: { kind: 'fulfilled', paymentPreimage, ...(attribution && { attribution }) },
-        };
+        const removal = { kind: 'fulfilled', paymentPreimage, ...(attribution && { attribution }) } as const;
+        return { type: 'removed', key, removal };
       }
       case 'htlcFailed':
         return { type: 'removed', key, removal: notice.removal };
@@ -145,11 +141,8 @@ export class Bridge implements HtlcBridge {
     if (typeof chosen !== 'number')
       return turn.afterCommit(() => this.#link.send({ type: 'refused', key, failure: chosen }));
     const add = { amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, ...(pathKey && { pathKey }) };
-    turn.dispatch({
-      to: 'channel',
-      channelIndex: chosen,
-      event: { type: 'addHtlc', reference: REFERENCE + key, ...add },
-    });
+    const event = { type: 'addHtlc', reference: REFERENCE + key, ...add } as const;
+    turn.dispatch({ to: 'channel', channelIndex: chosen, event });
   }
 
   #remove({ key, removal }: Extract<ToGateway, { type: 'remove' }>, turn: Turn): void {
@@ -161,16 +154,13 @@ export class Bridge implements HtlcBridge {
   }
 
   #sendView(): void {
-    const { channels, graph, gossip, updates } = this.#node;
-    const announced = (): AnnouncedChannel[] =>
-      [...graph.shortChannelIds()].flatMap((id) => {
-        const channel = graph.channel(id);
-        return channel === undefined ? [] : { channel, policies: [graph.policy(id, 0), graph.policy(id, 1)] as const };
-      });
-    const hasChanged = this.#viewedVersion !== gossip.store.version;
-    this.#viewedVersion = gossip.store.version;
+    const { channels, graph, updates } = this.#node;
+    const announced = [...graph.shortChannelIds()].flatMap((id) => {
+      const channel = graph.channel(id);
+      return channel === undefined ? [] : { channel, policies: [graph.policy(id, 0), graph.policy(id, 1)] };
+    });
     const own = localChannels(channels, undefined, (channel) => updates.theirs(channel)?.inboundFee);
-    this.#link.send({ type: 'view', own, ...(hasChanged && { announced: announced() }) });
+    this.#link.send({ type: 'view', own, announced });
   }
 
   /** A turn fails only if the node stops, and `ready` then tells the network what became of its HTLCs. */

@@ -24,7 +24,6 @@ export class ClusterStandIns {
   readonly graphPath: string;
   readonly withGateways: NetworkPlan['withGateways'];
   readonly #statePath: string;
-  readonly #nodes: readonly NodeProcess[];
 
   /** `nodes` is the cluster's list, which changes in place. */
   constructor(
@@ -42,8 +41,7 @@ export class ClusterStandIns {
     this.graphPath = join(state.path, 'stand-ins.graph');
     this.withGateways = withGateways;
     this.#statePath = state.network;
-    this.#nodes = nodes;
-    writeFileSync(this.graphPath, keyed.image, { mode: 0o600 });
+    writeFileSync(this.graphPath, keyed.image(), { mode: 0o600 });
     if (saved !== undefined) this.network.restore(saved);
     this.#write();
     group.afterStop(async () => this.halt());
@@ -60,7 +58,7 @@ export class ClusterStandIns {
       child.on('message', (message: FromGateway) => end.receive(message));
       child.once('disconnect', end.close);
     };
-    return { standsFor, nodeKey: hexOf(keyed.secretKey(node)), onChannel };
+    return { standsFor, nodeKey: hexOf(keyed.secretKey(standsFor)), onChannel };
   }
 
   /** Stops the stand-ins, and writes their state into the cluster's folder. The gateways must be down. */
@@ -74,10 +72,8 @@ export class ClusterStandIns {
     this.network.restore(savedNetworkSchema.parse(JSON.parse(readFileSync(this.#statePath, 'utf8'))));
   }
 
-  commands(tell: (line: string) => void): TestNetwork {
-    const nameOf = (id: string): string | undefined =>
-      this.#nodes.find((node) => node.id === id && node.standsFor === undefined)?.name;
-    return networkCommands(this.network, { complete: (work) => work, nameOf, tell });
+  commands(tell: (line: string) => void = () => {}): TestNetwork {
+    return networkCommands(this.network, { complete: (work) => work, tell });
   }
 
   extend(mesh: TestMesh, tell: (line: string) => void): TestMesh {

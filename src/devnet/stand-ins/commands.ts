@@ -1,45 +1,36 @@
 /** Gives both kinds of mesh their `network`: it checks what a test passes, and names nodes and channels. */
 import { z } from 'zod';
+import type { PaymentData } from '../../../machines/payment/payment.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { MAX_MSAT, sumOf, toSatFloor, type NodeId } from '../../../protocols/units.ts';
-import { routeView } from '../../api/answers/payments/payment-views.ts';
+import { MAX_MSAT, sumOf, toSatFloor } from '../../../protocols/units.ts';
 import { ApiError, hintOf, invalidRequest, kindOf, problemsOf } from '../../api/errors.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { DEFAULT_EXPIRY_SECONDS } from '../../lightning/payments/receiving/invoice-maker.ts';
+import type { PayRequest } from '../../lightning/payments/sending/payment-request.ts';
 import type { TestMesh } from '../testing/test-mesh.ts';
 import { amount, fields } from '../topology/fields.ts';
-import { demandSchema, enabledCapacityMsat, runDemand } from './demand.ts';
-import { conditionsSchema } from './model.ts';
+import { runDemand } from './demand.ts';
+import { conditionsSchema, demandSchema, someMsat } from './model.ts';
 import { within, type StandInNetwork } from './network.ts';
 import { issueInvoice } from './payee.ts';
-import type { Paid } from './payers.ts';
 import { credit } from './state.ts';
 import type { GraphChannel, StandIn, StandInPayment, TestNetwork } from './test-network.ts';
 
 export interface NetworkHost {
   /** Lets the mesh run until the work is done, and until it is quiet if it can tell. */
   complete<Result>(work: Promise<Result>): Promise<Result>;
-  /** Returns undefined for a node that is not one of the user's. */
-  nameOf(nodeId: NodeId): string | undefined;
   tell(line: string): void;
 }
 
-const someMsat = amount('msat', 1n, MAX_MSAT).optional();
 const invoiceSchema = fields('an invoice', {
   amountMsat: someMsat,
   description: z.string({ error: 'expected a text' }).default(''),
-  expirySeconds: z
-    .int({ error: 'expected whole seconds' })
-    .min(1)
-    .max(2 ** 31)
-    .default(DEFAULT_EXPIRY_SECONDS),
+  expirySeconds: z.int32({ error: 'expected a positive number of seconds' }).min(1).default(DEFAULT_EXPIRY_SECONDS),
 });
 const paySchema = fields('a payment', {
-  invoice: z
-    .string({ error: 'expected the text of an invoice' })
-    .transform((text) => pastedWord(text).replace(/^lightning:/i, '')),
+  invoice: z.string({ error: 'expected an invoice' }).transform((text) => pastedWord(text).replace(/^lightning:/i, '')),
   amountMsat: someMsat,
   maxFeeMsat: amount('msat', 0n, MAX_MSAT).optional(),
 });
@@ -62,37 +53,23 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
     get offline() {
       return network.run.conditions.isOffline(node);
     },
-    capacitySat: toSatFloor(enabledCapacityMsat(network, node)),
+    capacitySat: toSatFloor(keyed.enabledCapacityMsat(node)),
     channels: () => keyed.edgesFrom(node).map(channel),
-    async invoice(terms = {}) {
-      const { run } = network;
-      return asApiError(async () => issueInvoice(run, node, read(invoiceSchema, terms), run.clock.now()));
-    },
+    invoice: (terms = {}) => asApiError(async () => issueInvoice(network.run, node, read(invoiceSchema, terms))),
     receivedMsat(paymentHash) {
       const receipt = network.run.state.receipts[paymentHash.toLowerCase()];
       return receipt?.payee === node ? receipt.receivedMsat : undefined;
     },
     async pay(terms) {
       const { run } = network;
-      const { invoice, amountMsat, maxFeeMsat } = read(paySchema, terms);
+      const request = read(paySchema, terms) as PayRequest;
       if (run.conditions.isOffline(node)) {
         const hint = 'choose another payer, set { offline: false }, or restart its gateway';
         throw new ApiError('unavailable', 'node_down', `${nameOf(node)} is offline`, { hint });
       }
       host.tell(`${nameOf(node)} pays an invoice`);
-      const request = {
-        invoice,
-        ...(amountMsat !== undefined && { amountMsat }),
-        ...(maxFeeMsat !== undefined && { maxFeeMsat }),
-      };
-      return paymentOf(
-        await host.complete(
-          within(
-            run,
-            asApiError(() => run.payers().pay(node, request)),
-          ),
-        ),
-      );
+      const paying = asApiError(() => run.payers().pay(node, request));
+      return paymentOf(await host.complete(within(run, paying)));
     },
     set(conditions) {
       const given = read(conditionsSchema, conditions);
@@ -108,13 +85,11 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
   const channel = (edge: number): GraphChannel => {
     const shortChannelId = formatScid(keyed.shortChannelId(edge));
     const edgeOf = (end: string | StandIn): number => {
-      const found = keyed.edgeFrom(
-        keyed.findNode(typeof end === 'object' ? end.nodeId : end),
-        keyed.shortChannelId(edge),
-      );
-      if (found !== undefined) return found;
-      const ends = [edge, edge ^ 1].map((each) => keyed.fileId(keyed.source(each)));
-      throw new ApiError('invalid', 'not_an_end', `expected a node of channel ${shortChannelId}: ${ends.join(' or ')}`);
+      const node = keyed.findNode(typeof end === 'object' ? end.nodeId : end);
+      const found = keyed.edgeFrom(node, keyed.shortChannelId(edge));
+      if (found === undefined)
+        throw new ApiError('invalid', 'not_an_end', `${nameOf(node)} is no end of ${shortChannelId}`);
+      return found;
     };
     return {
       shortChannelId,
@@ -128,10 +103,7 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
         const own = edgeOf(end);
         const schema = z.object({ balanceMsat: amount('msat', 0n, balances.at(own) + balances.at(own ^ 1)) });
         const changeMsat = read(schema, { balanceMsat: amountMsat }).balanceMsat - balances.at(own);
-        for (const [each, gainedMsat] of [
-          [own, changeMsat],
-          [own ^ 1, -changeMsat],
-        ] as const) {
+        for (const [each, gainedMsat] of [[own, changeMsat] as const, [own ^ 1, -changeMsat] as const]) {
           balances.add(each, gainedMsat);
           credit(state.gainedMsat, keyed.source(each), gainedMsat);
         }
@@ -146,7 +118,7 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
   return {
     model: network.model,
     node: (ref) => standIn(keyed.findNode(ref)),
-    nodes: () => largestNodes(network).map(standIn),
+    nodes: () => keyed.largestNodes().map(standIn),
     channel: (ref) => channel(keyed.findChannel(ref)),
     held() {
       const { relay, clock } = network.run;
@@ -157,24 +129,12 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
       });
     },
     release: async () => host.complete(Promise.resolve(network.run.relay.release())),
-    async traffic(input, onProgress) {
+    async traffic(input) {
       const [demand, { run }] = [read(demandSchema, input), network];
       host.tell(`stand-ins make ${demand.payments} payments`);
-      const observer = { nameOf: host.nameOf, onProgress };
-      return network.withoutHolds(() => host.complete(within(run, runDemand(run, demand, observer))));
+      return network.withoutHolds(() => host.complete(within(run, runDemand(run, demand))));
     },
   };
-}
-
-/** Returns the nodes that have an enabled channel, from the largest capacity down. */
-export function largestNodes({ keyed }: Pick<StandInNetwork, 'keyed'>): number[] {
-  return [...keyed.graph.arrays().nodeUsable.keys()]
-    .map((node) => ({ node, capacityMsat: enabledCapacityMsat({ keyed }, node) }))
-    .filter(({ capacityMsat }) => capacityMsat > 0n)
-    .toSorted(
-      (a, b) => Number(b.capacityMsat - a.capacityMsat) || (keyed.fileId(a.node) < keyed.fileId(b.node) ? -1 : 1),
-    )
-    .map(({ node }) => node);
 }
 
 const asApiError = <Result>(work: () => Promise<Result>): Promise<Result> =>
@@ -183,21 +143,15 @@ const asApiError = <Result>(work: () => Promise<Result>): Promise<Result> =>
     throw new ApiError(kindOf(error), error.code, error.message, { hint: hintOf(error), cause: error });
   });
 
-function paymentOf({ paymentHash, amountMsat, attempts, preimage, failure }: Paid): StandInPayment {
-  return {
-    status: preimage === undefined ? 'failed' : 'succeeded',
-    paymentHash: hexOf(paymentHash),
-    amountMsat,
-    feeMsat: sumOf(attempts.map(({ route, failure: failed }) => (failed === undefined ? route.totalFeeMsat : 0n))),
-    ...(preimage && { preimage: hexOf(preimage) }),
-    ...(failure && { failure: { code: failure.code, message: failure.message } }),
-    attempts: attempts.map(({ route, failure: failed }) => ({
-      status: failed === undefined ? 'succeeded' : 'failed',
-      route: routeView(route),
-      ...(failed && { failure: { code: failed.code, nodeId: failed.nodeId } }),
-    })),
-  };
-}
+const paymentOf = ({ paymentHash, amountMsat, parts, paymentPreimage, failure }: PaymentData): StandInPayment => ({
+  status: paymentPreimage === undefined ? 'failed' : 'succeeded',
+  paymentHash: hexOf(paymentHash),
+  amountMsat,
+  feeMsat: sumOf(parts.map(({ route, outcome }) => (outcome?.kind === 'succeeded' ? route.totalFeeMsat : 0n))),
+  numAttempts: parts.length,
+  ...(paymentPreimage && { preimage: hexOf(paymentPreimage) }),
+  ...(failure && { failure: { code: failure.code, message: failure.message } }),
+});
 
 const SETTLING_STEP_MS = 250;
 /** The stand-ins need at most the MPP timeout and a few latencies. A whole node may hold an HTLC for longer. */

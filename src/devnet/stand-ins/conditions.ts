@@ -9,9 +9,7 @@ export interface Overrides {
   readonly channels: Record<number, Conditions>;
 }
 
-/** A lower bound of 0 counts as a thousandth of the upper one, since the logarithm needs a bound. */
-const logUniform = (random: Seeded, min: number, max: number): number =>
-  max === 0 ? 0 : max * ((min || max / 1_000) / max) ** random.next();
+const around = (median: number, random: Seeded): number => median * 5 ** (2 * random.next() - 1);
 
 /** Each value follows from the seed and the id in the file, so the order of the file and of the questions is irrelevant. */
 export class NetworkConditions {
@@ -46,20 +44,20 @@ export class NetworkConditions {
 
   /** Returns how long an HTLC takes to reach a node. Its resolution takes as long on the way back. */
   latencyMs(node: number, edge: number | undefined): number {
-    const { minLatencyMs, maxLatencyMs } = this.#model;
-    const drawnMs = (): number => logUniform(this.#random('latency', node), minLatencyMs, maxLatencyMs);
-    return Math.round(this.#set('latencyMs', node, edge) ?? drawnMs());
+    return Math.round(
+      this.#set('latencyMs', node, edge) ?? around(this.#model.latencyMs, this.#random('latency', node)),
+    );
   }
 
   /** Returns for how long a node holds the HTLC with this serial number, or undefined if it does not hold it. */
   heldMs(node: number, edge: number | undefined, serial: number): number | undefined {
-    const { heldShare, minHeldSeconds, maxHeldSeconds } = this.#model;
+    const { heldShare, heldSeconds } = this.#model;
     const random = new Seeded(`${this.#keyed.seed} htlc ${serial}`);
     const seconds = this.#set('heldSeconds', node, edge);
     // A test that sets only the time means every HTLC.
     if (random.next() >= (this.#set('heldShare', node, edge) ?? (seconds === undefined ? heldShare : 1)))
       return undefined;
-    return Math.round(1_000 * (seconds ?? logUniform(random, minHeldSeconds, maxHeldSeconds)));
+    return Math.round(1_000 * (seconds ?? around(heldSeconds, random)));
   }
 
   #set(key: Exclude<keyof Conditions, 'offline'>, node: number, edge: number | undefined): number | undefined {

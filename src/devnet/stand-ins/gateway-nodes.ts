@@ -1,16 +1,8 @@
 /** Adds a gateway to a topology for each node of the graph that a channel names. */
 import type { EdgePolicy } from '../../lightning/routing/graph/channel.ts';
 import { isNodeId, nodeName } from '../topology/fields.ts';
-import {
-  MAX_CAPACITY_SAT,
-  MAX_NODES,
-  topologyOf,
-  TopologyError,
-  type Topology,
-  type TopologyChannel,
-  type TopologyNode,
-} from '../topology/topology.ts';
-import { largestNodes } from './commands.ts';
+import { MAX_CAPACITY_SAT, MAX_NODES, topologyOf, TopologyError } from '../topology/topology.ts';
+import type { Topology, TopologyChannel, TopologyNode } from '../topology/topology.ts';
 import type { KeyedGraph } from './keyed-graph.ts';
 
 const DEFAULT_CAPACITY_SAT = 10_000_000n;
@@ -24,10 +16,9 @@ function refuse(message: string): never {
 
 /** Gives each of these nodes two channels to the largest nodes of the graph. */
 export function defaultTopology(keyed: KeyedGraph, names: readonly string[]): Topology {
-  const hubs = largestNodes({ keyed })
-    .slice(0, NUM_DEFAULT_HUBS)
-    .map((node) => keyed.fileId(node));
-  if (hubs.length === 0) refuse('the graph has no enabled channel');
+  const largest = keyed.largestNodes().slice(0, NUM_DEFAULT_HUBS);
+  if (largest.length === 0) refuse('the graph has no enabled channel');
+  const hubs = largest.map((node) => keyed.fileId(node));
   const channels = names.flatMap((name, index) =>
     [...new Set([0, 1].map((next) => hubs[(2 * index + next) % hubs.length] ?? ''))].map(
       (hub) => [name, hub, DEFAULT_CAPACITY_SAT] as const,
@@ -42,12 +33,12 @@ export function withGateways(keyed: KeyedGraph, topology: Topology): Topology {
   for (const node of topology.nodes) nodes.push(completed(keyed, node, nodes));
   const nameOf = (end: string): string => {
     if (!isNodeId(end)) return end;
-    const standsFor = keyed.fileId(keyed.findNode(end));
+    const index = keyed.findNode(end);
+    const standsFor = keyed.fileId(index);
     const known = nodes.find((node) => node.standsFor === standsFor);
     if (known !== undefined) return known.name;
-    const spelled = keyed
-      .alias(keyed.findNode(end))
-      ?.toLowerCase()
+    const spelled = (keyed.alias(index) ?? '')
+      .toLowerCase()
       .match(/[a-z0-9]+/g)
       ?.join('-');
     const names = [spelled, `hub-${standsFor.slice(0, 8)}`, `hub-${standsFor.slice(0, 28)}`];

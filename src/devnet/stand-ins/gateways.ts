@@ -1,48 +1,34 @@
 /** The network's ends of the links to the gateways that run. */
-import type { LocalChannel } from '../../lightning/routing/route-request.ts';
-import type { AnnouncedChannel, FromGateway, ToGateway } from './messages.ts';
+import type { FromGateway, GatewayView, ToGateway } from './messages.ts';
 
 interface Connection {
   readonly send: (message: ToGateway) => void;
   isReady: boolean;
-  own: readonly LocalChannel[];
-  announced: readonly AnnouncedChannel[];
   /** Each resolves with the next view. */
-  readonly looks: (() => void)[];
-}
-
-/** The network's end of a link to one process of a gateway. */
-export interface GatewayEnd {
-  receive(message: FromGateway): void;
-  close(): void;
+  readonly looks: ((view?: GatewayView) => void)[];
 }
 
 export class Gateways {
   readonly #connections = new Map<number, Connection>();
-  readonly #onMessage: (node: number, message: Exclude<FromGateway, { type: 'view' }>) => void;
-  #announced: readonly AnnouncedChannel[] | undefined;
+  readonly #onMessage: (node: number, message: FromGateway) => void;
 
-  constructor(onMessage: (node: number, message: Exclude<FromGateway, { type: 'view' }>) => void) {
+  constructor(onMessage: (node: number, message: FromGateway) => void) {
     this.#onMessage = onMessage;
   }
 
-  connect(node: number, send: (message: ToGateway) => void): GatewayEnd {
-    const connection: Connection = { send, isReady: false, own: [], announced: [], looks: [] };
+  /** Returns the network's end of the link to one process of a gateway. */
+  connect(node: number, send: Connection['send']): { receive(message: FromGateway): void; close(): void } {
+    const connection: Connection = { send, isReady: false, looks: [] };
     const isCurrent = (): boolean => this.#connections.get(node) === connection;
     this.#connections.set(node, connection);
     return {
       receive: (message) => {
-        if (!isCurrent()) return;
         if (message.type === 'ready') connection.isReady = true;
-        if (message.type !== 'view') return this.#onMessage(node, message);
-        connection.own = message.own;
-        connection.announced = message.announced ?? connection.announced;
-        if (message.announced !== undefined) this.#announced = undefined;
-        connection.looks.shift()?.();
+        if (message.type === 'view') connection.looks.shift()?.(message);
+        if (isCurrent()) this.#onMessage(node, message);
       },
       close: () => {
         if (isCurrent()) this.#connections.delete(node);
-        this.#announced = undefined;
         for (const resolve of connection.looks.splice(0)) resolve();
       },
     };
@@ -58,23 +44,14 @@ export class Gateways {
     return this.isReady(node);
   }
 
-  /** Asks each gateway for its real channels. Resolves with the announced ones: the same list, until gossip changes. */
-  async look(): Promise<readonly AnnouncedChannel[]> {
+  /** Asks each gateway for the real channels. */
+  async look(): Promise<ReadonlyMap<number, GatewayView | undefined>> {
+    const ask = ({ looks, send }: Connection): Promise<GatewayView | undefined> =>
+      new Promise((resolve) => {
+        looks.push(resolve);
+        send({ type: 'look' });
+      });
     const ready = [...this.#connections].filter(([, { isReady }]) => isReady).toSorted(([a], [b]) => a - b);
-    await Promise.all(
-      ready.map(
-        ([, { looks, send }]) =>
-          new Promise<void>((resolve) => {
-            looks.push(resolve);
-            send({ type: 'look' });
-          }),
-      ),
-    );
-    return (this.#announced ??= ready.flatMap(([, { announced }]) => announced));
-  }
-
-  /** Returns a gateway's real channels, as they were at the last look. */
-  channelsOf(node: number): readonly LocalChannel[] {
-    return this.#connections.get(node)?.own ?? [];
+    return new Map(await Promise.all(ready.map(async ([node, end]) => [node, await ask(end)] as const)));
   }
 }

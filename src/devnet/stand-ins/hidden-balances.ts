@@ -3,7 +3,7 @@ import type { Msat } from '../../../protocols/units.ts';
 import type { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { msatOf } from '../../lightning/routing/msat.ts';
 import { Seeded } from '../testing/seeded.ts';
-import type { BalanceDistribution } from './model.ts';
+import type { Model } from './model.ts';
 
 const STEPS = 1_000_000;
 
@@ -13,16 +13,11 @@ export class HiddenBalances {
   /** What each edge has gained since the draw. */
   readonly #movedMsat: Record<number, Msat>;
   readonly #seed: string;
-  readonly #distribution: BalanceDistribution;
+  readonly #distribution: Model['balances'];
   /** The first balance of each channel's first edge. It is drawn when it is first needed, and -1 until then. */
   readonly #drawnMsat: BigInt64Array;
 
-  constructor(
-    graph: ChannelGraph,
-    seed: string,
-    distribution: BalanceDistribution,
-    movedMsat: Record<number, Msat> = {},
-  ) {
+  constructor(graph: ChannelGraph, seed: string, distribution: Model['balances'], movedMsat: Record<number, Msat>) {
     this.graph = graph;
     this.#movedMsat = movedMsat;
     this.#seed = seed;
@@ -60,7 +55,7 @@ export class HiddenBalances {
 }
 
 /** Returns a share of the capacity in millionths. */
-function shareOf(distribution: BalanceDistribution, random: Seeded): number {
+function shareOf(distribution: Model['balances'], random: Seeded): number {
   if (distribution === 'even') return STEPS / 2;
   if (distribution === 'uniform' || random.below(2) === 0) return random.below(STEPS + 1);
   const fromMiddle = Math.round((STEPS / 2) * ((1 + random.below(STEPS)) / STEPS) ** (1 / 9));

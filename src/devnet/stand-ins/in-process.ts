@@ -34,7 +34,6 @@ export async function startWithStandIns(
         endWaiting();
       }
     },
-    nameOf: (id) => host.nodes.find(({ nodeId }) => nodeId === id && !plan.keyed.graph.hasNode(id))?.name,
     tell: (line) => host.simulation.trace(() => line),
   });
   return withNetwork(mesh, network, commands);
@@ -80,10 +79,10 @@ function hosted(network: StandInNetwork, { keyed, withGateways }: NetworkPlan): 
   return {
     withGateways,
     books: { receipts, bridgedMsat: (nodeId) => network.bridgedMsat(nodeId), faults: () => network.faults() },
-    nodeKeyOf: ({ standsFor }) => (standsFor === undefined ? undefined : keyed.secretKey(keyed.findNode(standsFor))),
+    nodeKeyOf: ({ standsFor }) => (standsFor === undefined ? undefined : keyed.secretKey(standsFor)),
     optionsOf: ({ standsFor }, node) =>
       standsFor === undefined
-        ? { givenGraph: keyed.image }
+        ? { givenGraph: keyed.image() }
         : { bridge: (parts) => new Bridge(parts, linkOf(network, keyed.findNode(standsFor), node)) },
     stop: () => network.stop(),
   };

@@ -4,76 +4,94 @@
  */
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { formatScid, scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Msat, NodeId } from '../../../protocols/units.ts';
+import { once } from '../../../protocols/once.ts';
+import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { ApiError } from '../../api/api-error.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { abridged } from '../../common/input/error-size.ts';
-import { decodeGivenGraph, encodeGivenGraph } from '../../lightning/gossip/given-graph.ts';
-import { ALIAS_BYTES } from '../../lightning/gossip/graph-image.ts';
+import { InputError } from '../../common/input/errors.ts';
+import { encodeGivenGraph } from '../../lightning/gossip/given-graph.ts';
 import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
-import type { Direction, EdgePolicy } from '../../lightning/routing/graph/channel.ts';
-import { POLICY_KNOWN, type GraphColumns } from '../../lightning/routing/graph/graph-arrays.ts';
+import { directionOf, type Direction, type EdgePolicy } from '../../lightning/routing/graph/channel.ts';
+import { POLICY_KNOWN } from '../../lightning/routing/graph/graph-arrays.ts';
 import { msatOf } from '../../lightning/routing/msat.ts';
-import { readScid } from './files/entries.ts';
-import type { GraphFile } from './files/graph-file.ts';
+import { readScid, type ChannelEntry } from './files/entries.ts';
 
+const MAX_CHANNELS = 1_000_000;
 const atHeight = (blockHeight: number): bigint => scidFromParts({ blockHeight, transactionIndex: 0, outputIndex: 0 });
 /** The mesh's own chain gives out ids below this one, so such an id of the file is moved up by `SHIFT`. */
 const [LOW_IDS, SHIFT] = [atHeight(100_000), atHeight(8_000_000)];
 const shifted = (shortChannelId: bigint): bigint =>
   shortChannelId < LOW_IDS ? shortChannelId + SHIFT : shortChannelId;
 
-const ID_BYTES = 33;
 const utf8 = new TextEncoder();
-
-export const standInKey = (seed: string, fileId: NodeId): Uint8Array => sha256(utf8.encode(`${seed} key ${fileId}`));
 
 /** Nodes are numbers here, and so are edges: the edge `e` leads from `source(e)` to `source(e ^ 1)`. */
 export class KeyedGraph {
   readonly seed: string;
-  /** The value of `LightningOptions.givenGraph` for the user's nodes. */
-  readonly image: Uint8Array;
   readonly graph = new ChannelGraph();
-  readonly #fileIds: readonly NodeId[];
-  readonly #byFileId: ReadonlyMap<NodeId, number>;
-  readonly #aliases: Uint8Array;
+  /** Returns the value of `LightningOptions.givenGraph` for the user's nodes. */
+  readonly image = once(() => encodeGivenGraph(this.graph.columns(), (node) => this.alias(node)));
+  /** Returns the nodes that have an enabled channel, from the largest capacity down. */
+  readonly largestNodes = once((): readonly number[] => {
+    const sizes = this.#fileIds.map((id, node) => ({ id, node, size: Number(this.enabledCapacityMsat(node)) }));
+    const sorted = sizes.filter(({ size }) => size > 0).toSorted((a, b) => b.size - a.size || (a.id < b.id ? -1 : 1));
+    return sorted.map(({ node }) => node);
+  });
+  readonly #fileIds: NodeId[] = [];
+  readonly #byFileId = new Map<NodeId, number>();
+  readonly #aliases = new Map<NodeId, string>();
 
-  /** Changes the file's arrays, so the file is of no further use. */
-  constructor(file: GraphFile, seed: string) {
+  constructor(seed: string) {
     this.seed = seed;
-    const columns = file.graph.columns();
-    const digits = hexOf(columns.nodeId);
-    this.#fileIds = Array.from(columns.nodeUsable, (_, node) => digits.slice(66 * node, 66 * (node + 1)));
-    this.#byFileId = new Map(this.#fileIds.map((id, node) => [id, node]));
-    const aliases = new Map<number, Uint8Array>();
-    for (const [node, id] of this.#fileIds.entries()) {
-      columns.nodeId.set(secp256k1.publicKey(standInKey(seed, id)), ID_BYTES * node);
-      const [alias, bytes] = [file.aliases.get(id), new Uint8Array(ALIAS_BYTES)];
-      if (alias !== undefined && utf8.encodeInto(alias, bytes).written > 0) aliases.set(node, bytes);
+  }
+
+  /** Throws `InputError`. */
+  addChannel({ shortChannelId: given, ends, capacityMsat, policies }: ChannelEntry): void {
+    const refuse = (what: string): never => {
+      throw new InputError('invalid_value', `channel ${formatScid(given)} ${what}`);
+    };
+    const [graph, shortChannelId, a, b] = [this.graph, shifted(given), this.#idOf(ends[0]), this.#idOf(ends[1])];
+    if (a === b) refuse('has the same node at both ends');
+    const [nodeId1, nodeId2] = a < b ? [a, b] : [b, a];
+    if (!graph.addChannel({ shortChannelId, nodeId1, nodeId2, capacityMsat, usable: true })) {
+      const known = graph.channel(shortChannelId);
+      const isOtherHalf = policies.length === 1 && graph.policy(shortChannelId, directionOf(a, b)) === undefined;
+      if (!isOtherHalf || known?.nodeId1 !== nodeId1 || known.nodeId2 !== nodeId2) refuse('is listed twice');
     }
-    for (const [c, shortChannelId] of columns.shortChannelId.entries()) {
-      columns.shortChannelId[c] = shifted(shortChannelId);
-      orderEnds(columns, c);
+    if (graph.channelCount > MAX_CHANNELS) refuse(`is beyond the limit of ${MAX_CHANNELS} channels`);
+    for (const [end, from, to] of [[0, a, b] as const, [1, b, a] as const]) {
+      const [node, policy] = [graph.nodeIndex(from) as number, policies[end]];
+      this.#byFileId.set((this.#fileIds[node] ??= ends[end]), node);
+      if (policy !== undefined) graph.applyUpdate(shortChannelId, directionOf(from, to), policy);
     }
-    this.image = encodeGivenGraph(columns, aliases);
-    const image = decodeGivenGraph(this.image);
-    this.graph.restore(image);
-    this.#aliases = image.nodeAlias;
+  }
+
+  /** An alias has at most 32 bytes (BOLT 7, "The `node_announcement` Message"). */
+  addAlias(fileId: NodeId, alias: string): undefined {
+    if (this.#aliases.size > 2 * MAX_CHANNELS) throw new InputError('invalid_value', 'the graph has too many nodes');
+    const { read } = utf8.encodeInto(alias, new Uint8Array(32));
+    if (read > 0) this.#aliases.set(fileId, alias.slice(0, read).split('').join(''));
+  }
+
+  #idOf(fileId: NodeId): NodeId {
+    const node = this.#byFileId.get(fileId);
+    return node === undefined ? hexOf(secp256k1.publicKey(this.secretKey(fileId))) : this.graph.nodeId(node);
   }
 
   fileId(node: number): NodeId {
     return this.#fileIds[node] ?? '';
   }
 
-  secretKey(node: number): Uint8Array {
-    return standInKey(this.seed, this.fileId(node));
+  /** Takes a node, or its id in the file. */
+  secretKey(node: number | NodeId): Uint8Array {
+    return sha256(utf8.encode(`${this.seed} key ${typeof node === 'number' ? this.fileId(node) : node}`));
   }
 
   alias(node: number): string | undefined {
-    return decodeAlias(this.#aliases.subarray(ALIAS_BYTES * node, ALIAS_BYTES * (node + 1))) || undefined;
+    return this.#aliases.get(this.fileId(node));
   }
 
   source(edge: number): number {
@@ -104,6 +122,10 @@ export class KeyedGraph {
     return this.edgesFrom(node).filter((edge) => this.graph.arrays().policyFlags[edge] === POLICY_KNOWN);
   }
 
+  enabledCapacityMsat(node: number): Msat {
+    return sumOf(this.enabledEdgesFrom(node).map((edge) => this.capacityMsat(edge)));
+  }
+
   /** Returns the edge that leaves a node over a channel, if the channel is the node's. */
   edgeFrom(node: number, shortChannelId: bigint): number | undefined {
     const c = this.graph.channelIndex(shortChannelId);
@@ -130,7 +152,7 @@ export class KeyedGraph {
   /** Finds a channel by its id in the file or in the mesh, and returns its first edge. Throws `ApiError`. */
   findChannel(ref: string | bigint): number {
     const word = pastedWord(String(ref));
-    const id = /^[0-9]{1,20}$/.test(word) ? BigInt(word) : readScid(word);
+    const id = readScid(word);
     const c = id === undefined ? undefined : this.graph.channelIndex(shifted(id));
     if (c !== undefined) return 2 * c;
     throw new ApiError('notFound', 'channel_unknown', `the graph has no channel ${abridged(word, 80)}`, {
@@ -138,26 +160,3 @@ export class KeyedGraph {
     });
   }
 }
-
-/** BOLT 7, "The `channel_announcement` Message": the lesser node id comes first. New ids change that for half of all. */
-function orderEnds(columns: GraphColumns, c: number): void {
-  const { ends, nodeId } = columns;
-  const [first, second] = [ID_BYTES * (ends[2 * c] as number), ID_BYTES * (ends[2 * c + 1] as number)];
-  let at = 0;
-  while (nodeId[first + at] === nodeId[second + at] && at < ID_BYTES - 1) at += 1;
-  if ((nodeId[first + at] as number) < (nodeId[second + at] as number)) return;
-  for (const name of OF_EDGES) columns[name].subarray(2 * c, 2 * c + 2).reverse();
-}
-
-const OF_EDGES = [
-  'ends',
-  'policyFlags',
-  'timestamp',
-  'cltvExpiryDelta',
-  'htlcMinimum',
-  'htlcMaximum',
-  'feeBase',
-  'feePpm',
-  'inboundBase',
-  'inboundPpm',
-] as const;

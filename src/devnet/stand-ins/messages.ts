@@ -24,9 +24,10 @@ export interface Incoming extends HtlcTerms {
   readonly inboundFee?: InboundFee | undefined;
 }
 
-export interface AnnouncedChannel {
-  readonly channel: GraphChannel;
-  readonly policies: readonly [EdgePolicy | undefined, EdgePolicy | undefined];
+/** The real channels, for stand-ins that pay: the gateway's own, and those that it knows from gossip. */
+export interface GatewayView {
+  readonly own: readonly LocalChannel[];
+  readonly announced: readonly { readonly channel: GraphChannel; readonly policies: (EdgePolicy | undefined)[] }[];
 }
 
 export type ToGateway =
@@ -45,8 +46,7 @@ export type FromGateway =
   | { readonly type: 'removed'; readonly key: string; readonly removal: HtlcRemoval }
   /** The gateway could not offer an HTLC, or has taken it back. */
   | { readonly type: 'refused'; readonly key: string; readonly failure: FailureMessage }
-  /** The real channels, for stand-ins that pay. `announced` is absent if gossip has not changed since the last view. */
-  | { readonly type: 'view'; readonly own: readonly LocalChannel[]; readonly announced?: readonly AnnouncedChannel[] };
+  | ({ readonly type: 'view' } & GatewayView);
 
 /** One end of the link between a gateway and the network. */
 export interface Link<Sent, Received> {

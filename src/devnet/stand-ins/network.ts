@@ -32,7 +32,7 @@ export interface Run extends PayerParts {
   readonly signal: AbortSignal;
 }
 
-export const fingerprintOf = ({ image }: KeyedGraph): string => hexOf(sha256(image));
+export const fingerprintOf = ({ image }: KeyedGraph): string => hexOf(sha256(image()));
 
 export class StandInNetwork {
   readonly keyed: KeyedGraph;

@@ -1,6 +1,6 @@
 /** Lets stand-ins issue invoices, and checks the parts that arrive by the rules of a whole node (`machines/invoice`). */
 import { equals } from 'uint8arrays';
-import type { InvoiceData, InvoicePart, PartArrived } from '../../../machines/invoice/invoice.ts';
+import type { InvoiceData, InvoicePart } from '../../../machines/invoice/invoice.ts';
 import { completesSet, partFailure, totalMsatOf, unknownDetails } from '../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
@@ -9,9 +9,8 @@ import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import type { FailureMessage } from '../../../protocols/onion/failures.ts';
 import type { FinalPayload } from '../../../protocols/onion/payload.ts';
 import type { Msat } from '../../../protocols/units.ts';
-import type { RandomBytes } from '../../common/runtime/clock.ts';
 import { INVOICE_FEATURES, MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/receiving/invoice-maker.ts';
-import type { KeyedGraph } from './keyed-graph.ts';
+import type { Run } from './network.ts';
 import type { Htlc, NetworkState } from './state.ts';
 
 export interface InvoiceTerms {
@@ -21,22 +20,19 @@ export interface InvoiceTerms {
 }
 
 export function issueInvoice(
-  { keyed, state, randomBytes }: { keyed: KeyedGraph; state: NetworkState; randomBytes: RandomBytes },
+  { keyed, state, randomBytes, clock }: Run,
   node: number,
   { amountMsat, description, expirySeconds }: InvoiceTerms,
-  nowMs: number,
 ): { readonly invoice: string; readonly paymentHash: string } {
-  const [preimage, paymentSecret, timestamp] = [randomBytes(32), randomBytes(32), Math.floor(nowMs / 1_000)];
+  const [preimage, paymentSecret, timestamp] = [randomBytes(32), randomBytes(32), Math.floor(clock.now() / 1_000)];
   const paymentHash = sha256(preimage);
   const fields = { timestamp, paymentHash, paymentSecret, description, expirySeconds, features: INVOICE_FEATURES };
-  const invoice = encodeInvoice(
-    {
-      currency: 'bcrt',
-      minFinalCltvExpiryDelta: MIN_FINAL_CLTV_EXPIRY_DELTA,
-      ...fields,
-      ...(amountMsat !== undefined && { amountMsat }),
-    },
-    (hash) => secp256k1.signRecoverable(hash, keyed.secretKey(node)),
+  const terms = {
+    minFinalCltvExpiryDelta: MIN_FINAL_CLTV_EXPIRY_DELTA,
+    ...(amountMsat !== undefined && { amountMsat }),
+  };
+  const invoice = encodeInvoice({ currency: 'bcrt', ...fields, ...terms }, (hash) =>
+    secp256k1.signRecoverable(hash, keyed.secretKey(node)),
   );
   const expiresAtMs = 1_000 * (timestamp + expirySeconds);
   state.invoices[hexOf(paymentHash)] = { node, preimage, paymentSecret, amountMsat, expiresAtMs };
@@ -62,13 +58,9 @@ export function judgePart(
   const isKeysend = keysendPreimage !== undefined && equals(sha256(keysendPreimage), paymentHash);
   const preimage = open?.node === htlc.node ? open.preimage : isKeysend ? keysendPreimage : undefined;
   if (preimage === undefined) return unknown;
-  const partOf = ({ serial, amountMsat, cltvExpiry }: Htlc, forwardMsat: Msat): InvoicePart => ({
-    channelIndex: 0,
-    id: BigInt(serial),
-    amountMsat,
-    cltvExpiry,
-    amtToForwardMsat: forwardMsat,
-  });
+  const partOf = ({ serial, amountMsat, cltvExpiry }: Htlc, forwardMsat: Msat): InvoicePart => {
+    return { channelIndex: 0, id: BigInt(serial), amountMsat, cltvExpiry, amtToForwardMsat: forwardMsat };
+  };
   const accepted = earlier.flatMap((each) => (each.phase.name === 'accepted' ? { each, ...each.phase } : []));
   const invoice: InvoiceData = {
     paymentHash,
@@ -83,9 +75,8 @@ export function judgePart(
     receivedMsat: undefined,
     paidAtMs: undefined,
   };
-  const part = partOf(htlc, amtToForwardMsat);
-  const payment = open === undefined ? undefined : paymentData;
-  const event: PartArrived = {
+  const [part, payment] = [partOf(htlc, amtToForwardMsat), open && paymentData];
+  const event = {
     type: 'partArrived',
     part,
     amtToForwardMsat,
@@ -93,7 +84,7 @@ export function judgePart(
     payment,
     blockHeight,
     nowMs,
-  };
+  } as const;
   const [failure, totalMsat] = [partFailure(invoice, event), totalMsatOf(event)];
   if (failure !== undefined) return { type: 'fail', failure };
   if (totalMsat !== (invoice.totalMsat ?? totalMsat)) return unknown;

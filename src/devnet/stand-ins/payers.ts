@@ -1,11 +1,11 @@
-/** Lets stand-ins pay, with the router of a whole node. They share one router, and so what it learns. */
-import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
-import type { PaymentFailure } from '../../../machines/payment/payment.ts';
-import type { Route } from '../../../machines/payment/route.ts';
+/** Lets stand-ins pay, with the statechart and router of a whole node. They share one router, and so what it learns. */
+import { outstanding } from '../../../machines/payment/payment.machine.ts';
+import type { PaymentData, PaymentEvent, PaymentPart } from '../../../machines/payment/payment.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
+import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { decodeGivenGraph } from '../../lightning/gossip/given-graph.ts';
+import { newPayment } from '../../lightning/payments/sending/live-payment.ts';
 import { makePartOnion } from '../../lightning/payments/sending/part-onion.ts';
 import { notSent, readPartFailure, readPartSuccess } from '../../lightning/payments/sending/part-outcome.ts';
 import { planInvoice, type PaymentPlan, type PayRequest } from '../../lightning/payments/sending/payment-request.ts';
@@ -17,24 +17,9 @@ import type { LocalChannel } from '../../lightning/routing/route-request.ts';
 import { Router } from '../../lightning/routing/router.ts';
 import { CHAIN_HASH, type GraphState } from './forwarding.ts';
 import type { Gateways } from './gateways.ts';
-import type { AnnouncedChannel } from './messages.ts';
+import type { GatewayView } from './messages.ts';
 import type { Relay } from './relay.ts';
 import type { NetworkState } from './state.ts';
-
-export interface Attempt {
-  readonly route: Route;
-  /** Absent for a part that succeeded. */
-  readonly failure?: PaymentFailure;
-}
-
-export interface Paid {
-  readonly paymentHash: Uint8Array;
-  readonly amountMsat: Msat;
-  readonly attempts: readonly Attempt[];
-  readonly preimage?: Uint8Array | undefined;
-  /** Why the payment failed. */
-  readonly failure?: Pick<PaymentFailure, 'code' | 'message'> | undefined;
-}
 
 export interface PayerParts extends GraphState {
   readonly state: NetworkState;
@@ -49,13 +34,13 @@ export class Payers {
   /** The given graph, and the real channels that the gateways have heard of. */
   readonly #graph = new ChannelGraph();
   readonly #router: Router;
-  #announced: readonly AnnouncedChannel[] = [];
+  #views: ReadonlyMap<number, GatewayView | undefined> = new Map();
   /** The stand-in for which the router works at the moment. */
   #payer = 0;
 
   constructor(parts: PayerParts) {
     this.#parts = parts;
-    this.#graph.restore(decodeGivenGraph(parts.keyed.image));
+    this.#graph.restore(decodeGivenGraph(parts.keyed.image()));
     const selfNow = (): NodeId => parts.keyed.graph.nodeId(this.#payer);
     this.#router = new Router({
       get self() {
@@ -64,95 +49,75 @@ export class Payers {
       chainHash: CHAIN_HASH,
       graph: this.#graph,
       liquidity: new MissionControl(parts.clock),
-      localChannels: (peer) => this.#localChannels(peer),
+      localChannels: (peer) => this.#localChannels(this.#payer, peer),
     });
   }
 
   /** Resolves once no part is in flight. Rejects, as a whole node does, if the invoice cannot be paid at all. */
-  async pay(node: number, request: PayRequest): Promise<Paid> {
+  async pay(node: number, request: PayRequest): Promise<PaymentData> {
     const { keyed, gateways, randomBytes, clock, state } = this.#parts;
-    this.#takeAnnounced(await gateways.look());
-    const own = gateways.channelsOf(node);
-    const plan = planInvoice(
-      request,
-      {
-        nodeId: keyed.graph.nodeId(node),
-        currency: 'bcrt',
-        chainHash: CHAIN_HASH,
-        randomBytes,
-        isOwnInvoice: () => false,
-        signer: { ecdh: (publicKey) => secp256k1.ecdh(publicKey, keyed.secretKey(node)) },
-        router: this.#routerOf(node),
-        directory: {
-          byShortChannelId: (id) => own.find(({ shortChannelId }) => shortChannelId === id) ?? this.#peerOver(node, id),
-          hasRouteBlinding: () => true,
-        },
-      },
-      { nowMs: clock.now(), blockHeight: state.blockHeight },
-    );
+    this.#takeViews(await gateways.look());
+    const byShortChannelId = (id: bigint): LocalChannel | undefined =>
+      this.#localChannels(node).find(({ shortChannelId }) => shortChannelId === id);
+    const payer = {
+      nodeId: keyed.graph.nodeId(node),
+      currency: 'bcrt',
+      chainHash: CHAIN_HASH,
+      randomBytes,
+      isOwnInvoice: () => false,
+      signer: { ecdh: (publicKey: Uint8Array) => secp256k1.ecdh(publicKey, keyed.secretKey(node)) },
+      router: this.#routerOf(node),
+      directory: { byShortChannelId, hasRouteBlinding: () => true },
+    } as const;
+    const plan = planInvoice(request, payer, { nowMs: clock.now(), blockHeight: state.blockHeight });
     return new Promise((resolve) => this.#run(node, plan, resolve));
   }
 
-  /** Sends what is not in flight, and again after each part that fails, until the limits of the plan are reached. */
-  #run(node: number, plan: PaymentPlan, onEnd: (paid: Paid) => void): void {
+  /** Carries out the effects of a payment's statechart. */
+  #run(node: number, plan: PaymentPlan, onEnd: (data: PaymentData) => void): void {
     const { relay, clock, randomBytes, state } = this.#parts;
-    const { paymentHash, amountMsat, search } = plan;
-    const attempts: Attempt[] = [];
-    const inFlight = new Set<Route>();
+    const { actor, search } = newPayment(plan, clock.now(), false);
     let { request } = search;
-    let outcome: Pick<Paid, 'preimage' | 'failure'> | undefined;
-
-    const sendRest = (): Paid['failure'] => {
-      if (clock.now() >= plan.deadlineMs) return { code: 'timeout', message: 'the payment has timed out' };
-      if (attempts.length >= plan.maxAttempts)
-        return { code: 'no_route', message: `${attempts.length} attempts have failed` };
-      const rest = requestBeside({ ...request, blockHeight: Math.max(request.blockHeight, state.blockHeight) }, [
-        ...inFlight,
-      ]);
-      const found = this.#routerOf(node).findParts(rest, Math.max(1, search.maxParts - inFlight.size));
-      if (!found.found) return { code: 'no_route', message: found.message };
-      for (const { route } of found.parts) {
-        const {
-          packet: onion,
-          sharedSecrets,
-          pathKey,
-        } = makePartOnion({ route, number: 0 }, search, plan, randomBytes);
-        const first = {
-          to: route.hops[0]?.shortChannelId ?? 0n,
-          amountMsat: route.totalAmountMsat,
-          cltvExpiry: route.cltvExpiry,
-        };
-        inFlight.add(route);
-        relay.send(node, paymentHash, { ...first, onion, ...(pathKey && { pathKey }) }, (removal) => {
-          inFlight.delete(route);
-          resolved(route, sharedSecrets, removal);
-          step();
+    const send = (event: PaymentEvent): void => {
+      for (const effect of actor.send(event)) {
+        if (effect.type === 'findRoutes') send(findRoutes());
+        if (effect.type === 'sendPart') sendPart(effect.part);
+      }
+      if (actor.isFinished) onEnd(actor.data);
+    };
+    const findRoutes = (): PaymentEvent => {
+      const sent = outstanding(actor.data).map(({ route }) => route);
+      const rest = requestBeside({ ...request, blockHeight: Math.max(request.blockHeight, state.blockHeight) }, sent);
+      const result = this.#routerOf(node).findParts(rest, Math.max(1, search.maxParts - sent.length));
+      if (result.found) return { type: 'routesFound', routes: result.parts.map(({ route }) => route) };
+      return { type: 'noRoute', failure: { code: 'no_route', message: result.message } };
+    };
+    const sendPart = ({ route, number: part }: PaymentPart): void => {
+      const { packet: onion, sharedSecrets, pathKey } = makePartOnion({ route, number: 0 }, search, plan, randomBytes);
+      const { hops, totalAmountMsat: amountMsat, cltvExpiry } = route;
+      const next = { to: hops[0]?.shortChannelId ?? 0n, amountMsat, cltvExpiry, onion, ...(pathKey && { pathKey }) };
+      relay.send(node, plan.paymentHash, next, (removal) => {
+        if (removal?.kind === 'fulfilled') {
+          this.#routerOf(node).reportOutcome(readPartSuccess(route, sharedSecrets, removal.attribution));
+          return send({ type: 'htlcFulfilled', part, paymentPreimage: removal.paymentPreimage });
+        }
+        const { failure, outcome } = removal
+          ? readPartFailure(route, sharedSecrets, removal, request.policyOverrides ?? [])
+          : notSent(route, 'temporary_channel_failure', 'the channel cannot take it now');
+        const advice = this.#routerOf(node).reportOutcome(outcome);
+        request = withAdvice(request, advice);
+        send({
+          type: 'partFailed',
+          part,
+          failure,
+          mayRetry: advice.retry,
+          isUnknownToPayee: false,
+          nowMs: clock.now(),
         });
-      }
-      return undefined;
+      });
+      send({ type: 'htlcOffered', part, htlc: { channelIndex: 0, id: 0n } });
     };
-    const resolved = (route: Route, sharedSecrets: readonly Uint8Array[], removal: HtlcRemoval | undefined): void => {
-      if (removal?.kind === 'fulfilled') {
-        this.#routerOf(node).reportOutcome(readPartSuccess(route, sharedSecrets, removal.attribution));
-        attempts.push({ route });
-        outcome = { preimage: removal.paymentPreimage };
-        return;
-      }
-      const { failure, outcome: learned } =
-        removal === undefined
-          ? notSent(route, 'temporary_channel_failure', 'the channel cannot take it now')
-          : readPartFailure(route, sharedSecrets, removal, request.policyOverrides ?? []);
-      const advice = this.#routerOf(node).reportOutcome(learned);
-      attempts.push({ route, failure });
-      request = withAdvice(request, advice);
-      if (!advice.retry) outcome ??= { failure };
-    };
-    const step = (): void => {
-      const isCovered = sumOf([...inFlight].map((route) => route.amountMsat)) >= amountMsat;
-      const failure = outcome === undefined && !isCovered ? sendRest() : undefined;
-      if (inFlight.size === 0) onEnd({ paymentHash, amountMsat, attempts, ...(outcome ?? { failure }) });
-    };
-    step();
+    send({ type: 'search' });
   }
 
   #routerOf(node: number): Router {
@@ -160,40 +125,30 @@ export class Payers {
     return this.#router;
   }
 
-  #peerOver(node: number, shortChannelId: bigint): { readonly peer: NodeId } | undefined {
-    const { keyed } = this.#parts;
-    const edge = keyed.edgeFrom(node, shortChannelId);
-    return edge === undefined ? undefined : { peer: keyed.graph.nodeId(keyed.source(edge ^ 1)) };
-  }
-
   /** A payer knows the balances of its own channels, and which of its peers are offline. */
-  #localChannels(only: NodeId | undefined): LocalChannel[] {
-    const { keyed, balances, conditions, gateways } = this.#parts;
-    const inGraph = keyed.enabledEdgesFrom(this.#payer).flatMap((edge): LocalChannel[] => {
+  #localChannels(node: number, only?: NodeId): LocalChannel[] {
+    const { keyed, balances, conditions } = this.#parts;
+    const inGraph = keyed.enabledEdgesFrom(node).flatMap((edge): LocalChannel | [] => {
       const peer = keyed.graph.nodeId(keyed.source(edge ^ 1));
       const policy = only === undefined || only === peer ? keyed.policy(edge) : undefined;
       if (policy === undefined) return [];
-      return [
-        {
-          shortChannelId: keyed.shortChannelId(edge),
-          peer,
-          spendableMsat: balances.at(edge),
-          htlcMinimumMsat: policy.htlcMinimumMsat,
-          htlcMaximumMsat: policy.htlcMaximumMsat,
-          online: !conditions.isCut(edge),
-          inboundFee: keyed.policy(edge ^ 1)?.inboundFee,
-        },
-      ];
+      const { htlcMinimumMsat, htlcMaximumMsat } = policy;
+      const now = { spendableMsat: balances.at(edge), online: !conditions.isCut(edge) };
+      const inboundFee = keyed.policy(edge ^ 1)?.inboundFee;
+      return { shortChannelId: keyed.shortChannelId(edge), peer, htlcMinimumMsat, htlcMaximumMsat, inboundFee, ...now };
     });
-    return [...inGraph, ...gateways.channelsOf(this.#payer)];
+    return [...inGraph, ...(this.#views.get(node)?.own ?? [])];
   }
 
   /** Gateways hear of an update at different times, so the newest one counts. */
-  #takeAnnounced(announced: readonly AnnouncedChannel[]): void {
-    if (announced === this.#announced) return;
+  #takeViews(views: ReadonlyMap<number, GatewayView | undefined>): void {
     const graph = this.#graph;
-    for (const { channel } of this.#announced) graph.removeChannel(channel.shortChannelId);
-    for (const { channel, policies } of announced) {
+    const [before = [], now = []] = [this.#views, views].map((all) =>
+      [...all.values()].flatMap((view) => view?.announced ?? []),
+    );
+    const ids = new Set(now.map(({ channel }) => channel.shortChannelId));
+    for (const { channel } of before) if (!ids.has(channel.shortChannelId)) graph.removeChannel(channel.shortChannelId);
+    for (const { channel, policies } of now) {
       graph.addChannel(channel);
       for (const direction of [0, 1] as const) {
         const policy = policies[direction];
@@ -201,6 +156,6 @@ export class Payers {
           graph.applyUpdate(channel.shortChannelId, direction, policy);
       }
     }
-    this.#announced = announced;
+    this.#views = views;
   }
 }

@@ -1,9 +1,9 @@
 /** Moves HTLCs from one stand-in to the next, and their resolutions back. `state.ts` lists the phases of an HTLC. */
 import { equals } from 'uint8arrays';
+import { masked } from '../../../machines/channel/updates/steps.ts';
 import { channelFailure } from '../../../machines/forwarding/rules.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { MIN_BLOCKS_TO_FULFILL, MPP_TIMEOUT_MS } from '../../../machines/invoice/rules.ts';
-import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { attribute } from '../../../protocols/onion/attribution.ts';
@@ -71,7 +71,8 @@ export class Relay {
     return held.length;
   }
 
-  fromGateway(node: number, message: Exclude<FromGateway, { type: 'view' }>): void {
+  fromGateway(node: number, message: FromGateway): void {
+    if (message.type === 'view') return;
     const { state } = this.#parts;
     const own = this.htlcs.filter((htlc) => htlc.node === node);
     const received = (key: string) => own.find(({ source }) => source.type === 'gateway' && source.key === key);
@@ -159,12 +160,8 @@ export class Relay {
       onion = readOnion(details, { nodeId, ecdh: (publicKey) => secp256k1.ecdh(publicKey, secretKey) });
     } catch (error) {
       if (!(error instanceof OnionError)) throw error;
-      const { failure } = error;
-      return this.#answer(htlc, {
-        kind: 'malformed',
-        sha256OfOnion: failure.sha256OfOnion,
-        failureCode: failureCode(failure),
-      });
+      const { sha256OfOnion } = error.failure;
+      return this.#answer(htlc, { kind: 'malformed', sha256OfOnion, failureCode: failureCode(error.failure) });
     }
     const { instruction } = onion;
     htlc.sharedSecret = onion.sharedSecret;
@@ -237,31 +234,25 @@ export class Relay {
 
   #fulfill(htlc: Htlc, paymentPreimage: Uint8Array, downstream: Uint8Array | undefined): void {
     const attribution = attribute(htlc.sharedSecret as Uint8Array, this.#heldMs(htlc), undefined, downstream);
-    this.#answer(htlc, { kind: 'fulfilled', paymentPreimage, ...(htlc.pathKey === undefined && { attribution }) });
+    this.#answer(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
   }
 
   /** Fails an HTLC with the stand-in's own failure, or with that of a later node. A blinded path hides both. */
   #fail(htlc: Htlc, cause: FailureMessage | Extract<HtlcRemoval, { kind: 'failed' }>): void {
-    const { sharedSecret, introducedOnionHash, pathKey, onionRoutingPacket } = htlc;
+    const { sharedSecret, introducedOnionHash: sha256OfOnion } = htlc;
     if (sharedSecret === undefined) return this.#tellPayer(htlc, undefined);
-    const masked = {
-      type: 'invalid_onion_blinding',
-      sha256OfOnion: introducedOnionHash ?? sha256(onionRoutingPacket),
-    } as const;
-    if (pathKey !== undefined)
-      return this.#answer(htlc, {
-        kind: 'malformed',
-        sha256OfOnion: masked.sha256OfOnion,
-        failureCode: failureCode(masked),
-      });
-    const told = introducedOnionHash === undefined ? cause : masked;
+    const told = sha256OfOnion === undefined ? cause : ({ type: 'invalid_onion_blinding', sha256OfOnion } as const);
     const [packet, downstream] = 'kind' in told ? [told.reason, told.attribution] : [signFailure(sharedSecret, told)];
     const attribution = attribute(sharedSecret, this.#heldMs(htlc), packet, downstream);
     this.#answer(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
   }
 
   #answer(htlc: Htlc, removal: HtlcRemoval): void {
-    this.#enter(htlc, { name: 'returning', untilMs: this.#now() + this.#latencyMs(htlc), removal });
+    this.#enter(htlc, {
+      name: 'returning',
+      untilMs: this.#now() + this.#latencyMs(htlc),
+      removal: masked(htlc, removal),
+    });
   }
 
   #returned(htlc: Htlc, removal: HtlcRemoval): void {

@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import { MeshError } from '../testing/mesh-error.ts';
 import { checked, type Topology } from '../topology/topology.ts';
-import { readGraph } from './files/read-graph.ts';
 import { withGateways } from './gateway-nodes.ts';
 import { KeyedGraph } from './keyed-graph.ts';
+import { mainnetChannels } from './mainnet/mainnet.ts';
 import { modelSchema, type Model, type ModelInput } from './model.ts';
 import { fingerprintOf } from './network.ts';
 
@@ -49,7 +49,9 @@ export async function planNetwork({ graph, seed, model, earlier }: NetworkOrigin
   const chosen = model === undefined && saved !== undefined ? saved.model : checked(modelSchema, model ?? {});
   if (saved !== undefined && chosen.balances !== saved.model.balances)
     refuse(`${earlier?.path} has its balances already: expected balances: ${saved.model.balances}`);
-  const keyed = new KeyedGraph(await readGraph(graph), saved?.seed ?? seed);
+  const keyed = new KeyedGraph(saved?.seed ?? seed);
+  if (graph === 'mainnet') for (const channel of mainnetChannels()) keyed.addChannel(channel);
+  else await (await import('./files/read-graph.ts')).readGraph(graph, keyed);
   if (saved !== undefined && saved.fingerprint !== fingerprintOf(keyed))
     refuse(`${earlier?.path} began with another graph than ${graph}: give the same file as then`);
   return { keyed, model: chosen, saved, withGateways: (topology) => withGateways(keyed, topology) };

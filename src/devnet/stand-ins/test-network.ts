@@ -1,8 +1,6 @@
 /** Declares what a test can do with the stand-ins of a mesh that has a graph. */
-import type { Output } from '../../features/all/contract.ts';
 import type { AmountInput } from '../topology/fields.ts';
-import type { DemandInput, TrafficReport } from './demand.ts';
-import type { Conditions, Model } from './model.ts';
+import type { Conditions, DemandInput, Model } from './model.ts';
 
 export interface TestNetwork {
   /** The distributions in force, with their defaults. */
@@ -16,9 +14,12 @@ export interface TestNetwork {
   held(): HeldHtlc[];
   /** Lets the held HTLCs go on, and resolves with their number. */
   release(): Promise<number>;
-  /** Lets stand-ins pay each other, and resolves with what your nodes have forwarded. */
-  traffic(demand: DemandInput, onProgress?: (done: number) => void): Promise<TrafficReport>;
+  /** Lets stand-ins pay each other. Your nodes forward what their channels and fees attract. */
+  traffic(demand: DemandInput): Promise<TrafficReport>;
 }
+
+/** The numbers of payments. One is still in flight only if one of your nodes holds it. */
+export type TrafficReport = Readonly<Record<'succeeded' | 'failed' | 'inFlight', number>>;
 
 export interface StandIn {
   /** The id in this mesh, which your nodes see. It follows from the seed. */
@@ -30,26 +31,20 @@ export interface StandIn {
   /** The capacity of its enabled channels in the graph. */
   readonly capacitySat: bigint;
   channels(): GraphChannel[];
-  invoice(terms?: InvoiceInput): Promise<{ readonly invoice: string; readonly paymentHash: string }>;
+  invoice(terms?: InvoiceInput): Promise<Readonly<Record<'invoice' | 'paymentHash', string>>>;
   /** Returns what this stand-in has received for a payment hash, or undefined if it has received nothing. */
   receivedMsat(paymentHash: string): bigint | undefined;
   /** Resolves when the payment has succeeded or failed. */
-  pay(terms: PayInput): Promise<StandInPayment>;
+  pay(terms: {
+    invoice: string | undefined;
+    amountMsat?: AmountInput;
+    maxFeeMsat?: AmountInput;
+  }): Promise<StandInPayment>;
   /** Replaces what the seed has drawn for this node. A field that is `undefined` goes back to the seed's value. */
   set(conditions: Conditions): void;
 }
 
-export interface InvoiceInput {
-  readonly amountMsat?: AmountInput | undefined;
-  readonly description?: string | undefined;
-  readonly expirySeconds?: number | undefined;
-}
-
-export interface PayInput {
-  readonly invoice: string | undefined;
-  readonly amountMsat?: AmountInput | undefined;
-  readonly maxFeeMsat?: AmountInput | undefined;
-}
+type InvoiceInput = Readonly<{ amountMsat?: AmountInput; description?: string; expirySeconds?: number }>;
 
 export interface StandInPayment {
   readonly status: 'succeeded' | 'failed';
@@ -58,12 +53,8 @@ export interface StandInPayment {
   readonly feeMsat: bigint;
   readonly preimage?: string;
   readonly failure?: { readonly code: string; readonly message: string };
-  /** Each HTLC that the payer has sent, in the order in which they ended. */
-  readonly attempts: readonly {
-    readonly status: 'succeeded' | 'failed';
-    readonly route: Output<'payment'>['attempts'][number]['route'];
-    readonly failure?: { readonly code: string; readonly nodeId?: string | undefined };
-  }[];
+  /** The number of HTLCs that the payer has sent. */
+  readonly numAttempts: number;
 }
 
 export interface GraphChannel {

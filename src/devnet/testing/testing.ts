@@ -28,9 +28,8 @@ export {
 } from '../topology/topology.ts';
 export type { RateFunction, RateOptions } from '../../daemon/config/rate-functions.ts';
 export type { ChainStatus } from '../cluster/chain/inputs.ts';
-export type { DemandInput, Earning, TrafficReport } from '../stand-ins/demand.ts';
-export type { Conditions, Model, ModelInput } from '../stand-ins/model.ts';
-export type { GraphChannel, HeldHtlc, StandIn, StandInPayment, TestNetwork } from '../stand-ins/test-network.ts';
+export type { Conditions, DemandInput, Model, ModelInput } from '../stand-ins/model.ts';
+export type * from '../stand-ins/test-network.ts';
 export type { HoldTerms } from './hold-commands.ts';
 export type { LndAccess } from './lnd-access.ts';
 export { MeshError } from './mesh-error.ts';

@@ -12,17 +12,8 @@ import { plainName } from '../../common/input/names.ts';
 import { configSchema } from '../../daemon/config/schema.ts';
 import { MAX_FACTOR_OF_OPENER } from '../../lightning/channels/opening/contributions.ts';
 import { implementations, implementationTitles } from '../cluster/choices.ts';
-import {
-  amount,
-  channelEnd,
-  fields,
-  isMap,
-  isNodeId,
-  nodeName,
-  shortOrLong,
-  withAnchors,
-  type AmountInput,
-} from './fields.ts';
+import type { AmountInput } from './fields.ts';
+import { amount, channelEnd, fields, isMap, isNodeId, nodeName, shortOrLong, withAnchors } from './fields.ts';
 import { nodeSettings, sidePolicy, type SidePolicy } from './node-settings.ts';
 
 export const MAX_NODES = 100;

@@ -4,19 +4,17 @@ import type { GraphColumns } from '../routing/graph/graph-arrays.ts';
 import { ALIAS_BYTES, decodeImage, encodeImage, NOT_ANNOUNCED, type GraphImage } from './graph-image.ts';
 import { flagsOf, STANDS } from './known-channels.ts';
 
-/** `aliases` has the 32 bytes of each node that has an alias, by the node's index. */
-export function encodeGivenGraph(columns: GraphColumns, aliases: ReadonlyMap<number, Uint8Array>): Uint8Array {
+export function encodeGivenGraph(columns: GraphColumns, aliasOf: (node: number) => string | undefined): Uint8Array {
   const [numChannels, numNodes] = [columns.shortChannelId.length, columns.nodeUsable.length];
   // The store finds channels by the end of their funding txid, so each channel needs one of its own.
   const fundingTxid = new Uint8Array(32 * numChannels);
   const txids = new DataView(fundingTxid.buffer);
   for (let c = 0; c < numChannels; c++) txids.setUint32(32 * c + 28, c);
-  const nodeTimestamp = new Uint32Array(numNodes).fill(NOT_ANNOUNCED);
   const nodeAlias = new Uint8Array(ALIAS_BYTES * numNodes);
-  for (const [node, alias] of aliases) {
-    nodeTimestamp[node] = 0;
-    nodeAlias.set(alias, ALIAS_BYTES * node);
-  }
+  const nodeTimestamp = new Uint32Array(numNodes).map((_, node) => {
+    const alias = nodeAlias.subarray(ALIAS_BYTES * node, ALIAS_BYTES * (node + 1));
+    return new TextEncoder().encodeInto(aliasOf(node) ?? '', alias).written > 0 ? 0 : NOT_ANNOUNCED;
+  });
   return encodeImage({
     ...columns,
     fundingTxid,

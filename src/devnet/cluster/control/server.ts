@@ -9,7 +9,7 @@ import type { Logger } from '../../../common/logging.ts';
 import { addDashboard } from '../../../daemon/http/dashboard-files.ts';
 import { createHttpServer, type Stream } from '../../../daemon/http/http-server.ts';
 import { SocketClients } from '../../../daemon/http/socket-clients.ts';
-import type { ClusterStandIns } from '../../stand-ins/cluster.ts';
+import type { TestNetwork } from '../../stand-ins/test-network.ts';
 import { writeMeshFile } from '../../testing/mesh-file.ts';
 import type { ClusterSnapshots } from '../snapshots/snapshots.ts';
 import type { ControlMessage } from './contract.ts';
@@ -20,7 +20,7 @@ import { controlRoutes, type Controls, type Routes } from './routes.ts';
 
 export interface ControlServerOptions extends Controls {
   readonly snapshots?: ClusterSnapshots | undefined;
-  readonly standIns?: ClusterStandIns | undefined;
+  readonly network?: TestNetwork | undefined;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   readonly version: string;
@@ -41,7 +41,7 @@ export async function startControlServer({
   control,
   topology,
   snapshots,
-  standIns,
+  network,
   teaching,
   port: wanted,
   version,
@@ -61,11 +61,7 @@ export async function startControlServer({
     app.route({ method, url: path, handler: answer });
   });
   if (snapshots !== undefined) addSnapshotRoutes(routes, snapshots);
-  addNetworkRoutes(
-    routes,
-    control,
-    standIns?.commands(() => {}),
-  );
+  addNetworkRoutes(routes, control, network);
   app.get<{ Params: { name: string } }>('/cluster/nodes/:name/lnd', async ({ params }) => {
     const { name, lnd } = control.node(params.name);
     if (lnd !== undefined) return lnd;

@@ -207,14 +207,7 @@ async function imageOfCluster(cluster: Cluster, state: StateFolder, parts: MeshI
     const chain = await imageOfChain(cluster.chain.rpc, nodes);
     const timeMs = Date.now() + 1_000 * cluster.chain.warpedSeconds;
     const network = cluster.standIns?.network.save();
-    return {
-      seed: settings.seed,
-      generation: 0,
-      timeMs,
-      chain,
-      nodes,
-      parts: { ...parts, ...(network && { network }) },
-    };
+    return { seed: settings.seed, generation: 0, timeMs, chain, nodes, parts: network ? { ...parts, network } : parts };
   } finally {
     await forEachLimited(running, STARTS_AT_ONCE, (node) => node.restart());
   }

@@ -1,53 +1,36 @@
 /** The verbs for the stand-in nodes of a cluster with a graph. */
 import { Argument, Option } from 'commander';
 import { formatMsat, formatSat } from '../../../common/amounts.ts';
-import { counted } from '../../../common/text.ts';
-import { section, table } from '../../../common/text.ts';
-import type { Earning, TrafficReport } from '../../stand-ins/demand.ts';
-import type { HeldHtlc, StandIn, StandInPayment } from '../../stand-ins/test-network.ts';
+import { counted, section, table } from '../../../common/text.ts';
+import type { HeldHtlc, StandIn, StandInPayment, TrafficReport } from '../../stand-ins/test-network.ts';
 import { numberIn, withField, type ClusterVerb } from './verb.ts';
 
-/** The control server writes amounts as decimal strings. */
-type Json<Value> = { readonly [Key in keyof Value]: Value[Key] extends bigint ? string : Value[Key] };
+/** The control server writes amounts as decimal strings, which `BigInt` reads. */
+type Listing = Readonly<{ largest: StandIn[]; held: HeldHtlc[] }>;
 
 const standIn = (): Argument => new Argument('<stand-in>', "Id or alias of a node in the graph's file");
 const pathOf = (kind: string, ref: string | undefined, action: string): string =>
   `/cluster/network/${kind}/${encodeURIComponent(ref ?? '')}/${action}`;
 /** An amount without a unit is in sat, as in all commands. */
 const inSat = (text: unknown): unknown => (typeof text === 'string' && !/[a-z]{2}/i.test(text) ? `${text} sat` : text);
-const msat = (digits: string): string => formatMsat(BigInt(digits));
+const msat = (digits: bigint): string => formatMsat(BigInt(digits));
 
 const network: ClusterVerb = {
   name: 'network',
   summary: 'Show the largest stand-in nodes, and the HTLCs that stand-ins hold',
   example: 'runnel cluster network',
   async run({ cluster }) {
-    const json = (await cluster.request('GET', '/cluster/network')) as {
-      numNodes: number;
-      largest: Json<StandIn>[];
-      held: Json<HeldHtlc>[];
-    };
-    const nodes = json.largest.map((node) => [
-      node.originalId,
-      node.nodeId.slice(0, 12),
-      node.alias,
-      formatSat(BigInt(node.capacitySat)),
-      node.offline ? 'offline' : 'online',
-    ]);
-    const held = json.held.map((htlc) => [
-      htlc.paymentHash,
-      htlc.nodeId.slice(0, 12),
-      msat(htlc.amountMsat),
-      `${htlc.secondsLeft} s`,
-    ]);
-    const text = [
-      section(
-        `the largest of ${json.numNodes} stand-ins with enabled channels`,
-        table(['ID IN THE FILE', 'ID HERE', 'ALIAS', 'CAPACITY', 'STATE'], nodes, 'none'),
-      ),
-      section('held HTLCs', table(['PAYMENT HASH', 'HELD BY', 'AMOUNT', 'FOR'], held, 'none')),
-    ];
-    return { json, text: text.join('\n\n') };
+    const json = (await cluster.request('GET', '/cluster/network')) as Listing;
+    const nodes = json.largest.map(({ originalId, nodeId, alias, capacitySat, offline }) => {
+      return [originalId, nodeId.slice(0, 12), alias, formatSat(BigInt(capacitySat)), offline ? 'offline' : 'online'];
+    });
+    const held = json.held.map((htlc) => [htlc.paymentHash, htlc.nodeId, msat(htlc.amountMsat), htlc.secondsLeft]);
+    const largest = section(
+      'largest stand-ins',
+      table(['ID IN THE FILE', 'ID HERE', 'ALIAS', 'CAPACITY', 'STATE'], nodes, 'none'),
+    );
+    const holds = section('held HTLCs', table(['PAYMENT HASH', 'HELD BY', 'AMOUNT', 'SECONDS LEFT'], held, 'none'));
+    return { json, text: `${largest}\n\n${holds}` };
   },
 };
 
@@ -66,15 +49,11 @@ const pay: ClusterVerb = {
   name: 'network-pay',
   summary: 'Make a stand-in pay an invoice',
   example: 'runnel cluster network-pay ACINQ lnbcrt1…',
-  args: [
-    standIn(),
-    new Argument('<invoice>', 'The invoice'),
-    new Argument('[amount]', 'Amount in sat, if the invoice has none'),
-  ],
+  args: [standIn(), new Argument('<invoice>', 'The invoice'), new Argument('[amount]', 'For an invoice without one')],
   async run({ args: [node, text, amount], cluster }) {
     const terms = { invoice: text, amountMsat: inSat(amount) };
-    const json = (await cluster.request('POST', pathOf('nodes', node, 'pay'), terms)) as Json<StandInPayment>;
-    const attempts = counted(json.attempts.length, 'attempt');
+    const json = (await cluster.request('POST', pathOf('nodes', node, 'pay'), terms)) as StandInPayment;
+    const attempts = counted(json.numAttempts, 'attempt');
     const paid = `Paid ${msat(json.amountMsat)} for a fee of ${msat(json.feeMsat)}, in ${attempts}.`;
     return { json, text: json.failure === undefined ? paid : `Failed after ${attempts}: ${json.failure.message}` };
   },
@@ -109,7 +88,7 @@ const release: ClusterVerb = {
 
 const traffic: ClusterVerb = {
   name: 'network-traffic',
-  summary: 'Let stand-ins pay each other, and show what your nodes earn',
+  summary: 'Let stand-ins pay each other, also through your nodes',
   description:
     'Payers and payees are drawn in proportion to their capacity. This is a model of demand, and no forecast.',
   example: 'runnel cluster network-traffic 1000 --max 100000',
@@ -121,35 +100,13 @@ const traffic: ClusterVerb = {
     new Option('--payees <stand-ins...>', 'Only these are paid'),
   ],
   async run({ args: [payments], options: { min, max, payers, payees }, cluster, say }) {
-    const demand = {
-      payments: numberIn(payments),
-      minAmountMsat: inSat(min),
-      maxAmountMsat: inSat(max),
-      payers,
-      payees,
-    };
-    say('The stand-ins pay in real time, about ten payments a second …');
-    const json = (await cluster.request('POST', '/cluster/network/traffic', demand)) as Omit<
-      TrafficReport,
-      'earnings'
-    > & {
-      earnings: Json<Earning>[];
-    };
-    const rows = json.earnings.map((each) => [
-      each.node,
-      each.shortChannelId,
-      each.forwards,
-      each.failures,
-      msat(each.amountMsat),
-      msat(each.feeMsat),
-    ]);
-    const earned = table(
-      ['NODE', 'OUT OVER', 'FORWARDS', 'FAILURES', 'AMOUNT', 'FEES'],
-      rows,
-      'No payment has passed your nodes.',
-    );
-    const held = json.inFlight === 0 ? '' : `, and ${json.inFlight} are still in flight`;
-    return { json, text: `${counted(json.succeeded, 'payment')} arrived, ${json.failed} failed${held}.\n\n${earned}` };
+    const amounts = { minAmountMsat: inSat(min), maxAmountMsat: inSat(max) };
+    const demand = { payments: numberIn(payments), ...amounts, payers, payees };
+    say('The stand-ins pay in real time …');
+    const json = (await cluster.request('POST', '/cluster/network/traffic', demand)) as TrafficReport;
+    const held = json.inFlight === 0 ? '' : `, and your nodes hold ${json.inFlight}`;
+    const done = `${counted(json.succeeded, 'payment')} arrived, ${json.failed} failed${held}.`;
+    return { json, text: `${done} \`runnel forwards\` shows what a node has earned.` };
   },
 };
 

@@ -3,42 +3,24 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { EdgePolicy } from '../../../lightning/routing/graph/channel.ts';
-import { POLICY_TIMESTAMP } from '../files/entries.ts';
-import { GraphFile } from '../files/graph-file.ts';
+import { POLICY_TIMESTAMP, type ChannelEntry } from '../files/entries.ts';
 
 /** The compiler does not copy the data, so compiled code reads it from the source folder. */
-const DATA = new URL(
-  'mainnet-2026-02-03.csv.gz',
-  import.meta.url.replace(/\/dist(\/src\/devnet\/stand-ins\/mainnet\/[^/]+)$/, '$1'),
-);
+const SOURCE = import.meta.url.replace(/\/dist(\/src\/devnet\/stand-ins\/mainnet\/[^/]+)$/, '$1');
 
 /** The real short channel ids were not kept, so the channels count from 1. */
-export function readMainnet(): GraphFile {
-  const file = new GraphFile();
-  const [, ...lines] = gunzipSync(readFileSync(DATA)).toString('latin1').trim().split('\n');
-  for (const line of lines) {
+export function* mainnetChannels(): Generator<ChannelEntry> {
+  const text = gunzipSync(readFileSync(new URL('mainnet-2026-02-03.csv.gz', SOURCE))).toString('latin1');
+  for (const line of text.trim().split('\n').slice(1)) {
     const [index = '', a = '', b = '', capacitySat = '', ...fields] = line.split(',');
-    file.addChannel({
-      shortChannelId: BigInt(index) + 1n,
-      ends: [a, b],
-      capacityMsat: toMsat(BigInt(capacitySat)),
-      policies: [policyOf(fields), policyOf(fields.slice(6))],
-    });
+    const policies = [policyOf(fields), policyOf(fields.slice(6))] as const;
+    yield { shortChannelId: BigInt(index) + 1n, ends: [a, b], capacityMsat: toMsat(BigInt(capacitySat)), policies };
   }
-  return file;
 }
 
-function policyOf([base = '', ppm = '', cltv = '', min = '', max = '', disabled]: readonly string[]):
-  | EdgePolicy
-  | undefined {
+function policyOf([base, ppm, cltv, min = '', max = '', disabled]: readonly string[]): EdgePolicy | undefined {
   if (base === '') return undefined;
-  return {
-    timestamp: POLICY_TIMESTAMP,
-    disabled: disabled === '1',
-    cltvExpiryDelta: Number(cltv),
-    htlcMinimumMsat: BigInt(min),
-    htlcMaximumMsat: BigInt(max),
-    feeBaseMsat: Number(base),
-    feeProportionalMillionths: Number(ppm),
-  };
+  const fees = { feeBaseMsat: Number(base), feeProportionalMillionths: Number(ppm) };
+  const limits = { htlcMinimumMsat: BigInt(min), htlcMaximumMsat: BigInt(max) };
+  return { timestamp: POLICY_TIMESTAMP, disabled: disabled === '1', cltvExpiryDelta: Number(cltv), ...fees, ...limits };
 }

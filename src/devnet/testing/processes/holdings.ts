@@ -19,18 +19,12 @@ export interface Holdings {
 const PAGE = 1_000;
 
 /** `bridgedMsat` is what a gateway's channels have gained by the HTLCs of the stand-ins. */
-export async function holdingsOf(
-  { name, id, client, implementation }: NodeProcess,
-  bridgedMsat = 0n,
-): Promise<Holdings> {
+export async function holdingsOf(node: NodeProcess, bridgedMsat = 0n): Promise<Holdings> {
+  const { name, id, client, implementation } = node;
   const { channels } = await client.channels({ closed: true });
   if (implementation !== undefined) return { name, id, channels };
-  return {
-    name,
-    id,
-    channels,
-    own: { utxos: (await client.utxos()).utxos, gainedMsat: bridgedMsat + (await gainOf(client)) },
-  };
+  const gainedMsat = bridgedMsat + (await gainOf(client));
+  return { name, id, channels, own: { utxos: (await client.utxos()).utxos, gainedMsat } };
 }
 
 async function gainOf(client: Client): Promise<Msat> {

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import type { Route } from '../../../../devnet/cluster/dashboard-route.ts';
 import type { Loader } from '../../api/loader.ts';
-import { isCluster, nodeClient, viewedNode } from '../../api/server.ts';
+import { clusterMesh, isCluster, nodeClient, viewedNode } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { useLoader } from '../../ui/use-loader.ts';
 import { drawnRoute, hiddenHopsOf, type Attempt, type DrawnRoute } from './route.ts';
@@ -54,14 +54,26 @@ function indexOf(text: string | undefined, count: number): number | undefined {
   return Number.isInteger(number) && number >= 1 && number <= count ? number - 1 : undefined;
 }
 
+/** In a cluster, the payer is asked for the aliases of the nodes that the cluster does not run, such as stand-ins. */
 export function useDrawnRoute(
-  attempts: readonly Attempt[] | undefined,
+  given: readonly Attempt[] | undefined,
   payerId: string | undefined,
-  attempt?: number,
-  layer?: number,
+  { payer, attempt, layer }: Partial<Choice> = {},
 ): DrawnRoute | undefined {
+  const attempts = given ?? [];
+  const isOutside = (id: string): boolean => clusterMesh.value?.nodes.every(({ nodeId }) => nodeId !== id) === true;
+  const ids = attempts.flatMap(({ route }) => route.hops.map(({ nodeId }) => nodeId)).filter(isOutside);
+  const load = async (abort: AbortSignal): Promise<DrawnRoute['aliases']> => {
+    const known = new Map<string, string | undefined>();
+    for (const nodeId of ids.toReversed()) {
+      const near = known.has(nodeId) ? undefined : nodeClient(payer).call('graph', { nodeId }, abort);
+      for (const node of (await near?.catch(() => undefined))?.nodes ?? []) known.set(node.nodeId, node.alias);
+    }
+    return known;
+  };
+  const aliases = useLoader(`aliases ${payer} ${ids.join()}`, load, () => false).data.value;
   return useMemo(
-    () => (attempts?.length && payerId !== undefined ? drawnRoute(attempts, payerId, attempt, layer) : undefined),
-    [attempts, payerId, attempt, layer],
+    () => (attempts.length > 0 && payerId ? { ...drawnRoute(attempts, payerId, attempt, layer), aliases } : undefined),
+    [given, payerId, attempt, layer, aliases],
   );
 }

@@ -9,7 +9,7 @@ import { AllLinksControl } from '../../actions/link-actions.tsx';
 import { TopologyControls } from '../../actions/topology-actions.tsx';
 import { replace, route } from '../../api/location.ts';
 import { clusterMesh, isCluster, nameOfNode, nodeClient, viewedNode } from '../../api/server.ts';
-import { counted, harmless, satText, shortId } from '../../lib/text.ts';
+import { counted, harmless, nameOr, satText } from '../../lib/text.ts';
 import { Status } from '../../ui/badge.tsx';
 import { Panel } from '../../ui/panel.tsx';
 import { Loaded, Problem } from '../../ui/states.tsx';
@@ -55,8 +55,8 @@ export function MeshPage() {
   const { choice, loader } = useChosenPayment(route.value?.query);
   const attempts = loader.data.value?.attempts;
   const payerId = source.idOf(choice?.payer);
-  const drawn = useDrawnRoute(attempts, payerId, choice?.attempt, choice?.layer);
-  const nameOf = (id: string): string => mesh.nodes.get(id)?.name ?? shortId(id);
+  const drawn = useDrawnRoute(attempts, payerId, choice);
+  const nameOf = (id: string): string => mesh.nodes.get(id)?.name ?? nameOr(drawn?.aliases?.get(id), id);
   const click = (hit: Hit | undefined): void => {
     if (choice === undefined) return select(selectedBy(hit));
     const id = hit !== undefined && 'node' in hit ? hit.node.id : undefined;

@@ -2,9 +2,9 @@
 import { sumOf, type Msat } from '../../../../../protocols/units.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import type { Output } from '../../api/types.ts';
-import { counted, harmless, satText, shortId } from '../../lib/text.ts';
+import { harmless, nameOr, satText } from '../../lib/text.ts';
 import type { Line } from './label-board.ts';
-import type { Mesh } from './model.ts';
+import { emptyMesh, type Mesh } from './model.ts';
 
 export type Attempt = Output<'payment'>['attempts'][number];
 
@@ -26,6 +26,7 @@ export interface DrawnRoute {
   readonly notes: ReadonlyMap<string, readonly Line[]>;
   /** The node whose layer of the onion is open. */
   readonly reader: string | undefined;
+  readonly aliases?: ReadonlyMap<string, string | undefined> | undefined;
 }
 
 const HIDDEN_PAYEE = 'hidden payee';
@@ -148,30 +149,36 @@ function legLines(steps: readonly Step[]): Line[] {
   return [amount, ...rest.map((each): Line => ({ text: each, colour: 'strongLine' }))];
 }
 
-/** Names the last of the attempts that failed at one node. */
+/** Gives the reason for each of the attempts that failed at one node. Equal reasons share their lines. */
 function faultLines(failed: readonly Attempt[], attempts: readonly Attempt[]): Line[] {
-  const last = failed.at(-1);
-  const fault = last && faultOf(last);
-  if (last?.failure === undefined || fault === undefined) return [];
-  const which = attempts.length > 1 ? `attempt ${attempts.indexOf(last) + 1} ` : '';
-  const texts = [which + faultWords(fault), harmless(last.failure.code, 40)];
-  if (failed.length > 1) texts.push(`and ${counted(failed.length - 1, 'earlier attempt')}`);
-  return texts.map((text) => ({ text, colour: 'bad' }));
+  return [...new Set(failed.map(({ failure }) => failure?.code ?? ''))].flatMap((code) => {
+    const same = failed.filter(({ failure }) => failure?.code === code);
+    const fault = same[0] && faultOf(same[0]);
+    const numbers = same.map((attempt) => attempts.indexOf(attempt) + 1).join(', ');
+    const which = attempts.length > 1 ? `attempt${same.length > 1 ? 's' : ''} ${harmless(numbers, 24)} ` : '';
+    const texts = fault === undefined ? [] : [which + faultWords(fault), harmless(code, 40)];
+    return texts.map((text): Line => ({ text, colour: 'bad' }));
+  });
 }
 
+/** In a mesh with more nodes, a route would be lost among the others. */
+const MAX_NODES_AROUND_ROUTE = 120;
+
 /**
- * Adds the nodes of a route that the mesh lacks: those of route hints, those that are gone, and a hidden payee. An
- * invisible channel holds each near its neighbour.
+ * Adds the nodes of a route that the mesh lacks: stand-ins, those of route hints, those that are gone, and a hidden
+ * payee. An invisible channel holds each near its neighbour. Of a large mesh, only the route's own nodes stay.
  */
-export function withRoute(mesh: Mesh, route: DrawnRoute | undefined): Mesh {
-  const loose = route?.legs.filter(({ from, to }) => !mesh.nodes.has(from) || !mesh.nodes.has(to)) ?? [];
-  if (loose.length === 0 || mesh.nodes.size === 0) return mesh;
+export function withRoute(whole: Mesh, route: DrawnRoute | undefined): Mesh {
+  if (route === undefined || whole.nodes.size === 0) return whole;
+  const mesh = whole.nodes.size > MAX_NODES_AROUND_ROUTE ? emptyMesh : whole;
   const [nodes, channels] = [new Map(mesh.nodes), new Map(mesh.channels)];
-  for (const { from: a, to: b } of loose) {
-    for (const id of [a, b])
-      if (!nodes.has(id)) nodes.set(id, { id, name: shortId(id), state: 'unknown', isOwn: false, isOfRoute: true });
+  for (const { from: a, to: b } of route.legs.filter(({ from, to }) => !mesh.nodes.has(from) || !mesh.nodes.has(to))) {
+    for (const id of [a, b]) {
+      const name = nameOr(route.aliases?.get(id), id);
+      nodes.set(id, whole.nodes.get(id) ?? { id, name, state: 'unknown', isOwn: false, isOfRoute: true });
+    }
     const key = `${a} ${b}`;
     channels.set(key, { key, a, b, capacityMsat: 0n, look: 'open', state: 'unknown', isOfRoute: true });
   }
-  return { nodes, channels };
+  return channels.size === whole.channels.size && mesh === whole ? whole : { nodes, channels };
 }

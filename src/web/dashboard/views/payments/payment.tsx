@@ -38,9 +38,12 @@ export function PaymentPage() {
   const source = useMemo(createMeshSource, []);
   useEffect(() => () => source.end(), [source]);
   const shown = useSignal<number | undefined>(undefined);
-  const nameOf = (id: string): string => source.mesh.value.nodes.get(id)?.name ?? shortId(id);
-  const drawn = useDrawnRoute(loader.data.value?.attempts, source.idOf(routeNode.value), shown.value);
-  const place = placeOf({ paymentHash, payer: routeNode.value, attempt: shown.value });
+  const choice = { paymentHash, payer: routeNode.value, attempt: shown.value };
+  const [drawn, place] = [
+    useDrawnRoute(loader.data.value?.attempts, source.idOf(choice.payer), choice),
+    placeOf(choice),
+  ];
+  const nameOf = (id: string): string => source.mesh.value.nodes.get(id)?.name ?? nameOr(drawn?.aliases?.get(id), id);
   return (
     <>
       <div class="page-head">
