@@ -9,7 +9,7 @@ import { newPayment } from '../../lightning/payments/sending/live-payment.ts';
 import { makePartOnion } from '../../lightning/payments/sending/part-onion.ts';
 import { notSent, readPartFailure, readPartSuccess } from '../../lightning/payments/sending/part-outcome.ts';
 import { planInvoice, type PaymentPlan, type PayRequest } from '../../lightning/payments/sending/payment-request.ts';
-import { requestBeside } from '../../lightning/payments/sending/search-routes.ts';
+import { requestForRest } from '../../lightning/payments/sending/search-routes.ts';
 import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { withAdvice } from '../../lightning/routing/liquidity/interpret-outcome.ts';
 import { MissionControl } from '../../lightning/routing/liquidity/mission-control.ts';
@@ -86,9 +86,9 @@ export class Payers {
       if (actor.isFinished) onEnd(actor.data);
     };
     const findRoutes = (): PaymentEvent => {
-      const sent = outstanding(actor.data).map(({ route }) => route);
-      const rest = requestBeside({ ...request, blockHeight: Math.max(request.blockHeight, state.blockHeight) }, sent);
-      const result = this.#routerOf(node).findParts(rest, Math.max(1, search.maxParts - sent.length));
+      const blockHeight = Math.max(request.blockHeight, state.blockHeight);
+      const maxParts = Math.max(1, search.maxParts - outstanding(actor.data).length);
+      const result = this.#routerOf(node).findParts(requestForRest({ ...request, blockHeight }, actor.data), maxParts);
       if (result.found) return { type: 'routesFound', routes: result.parts.map(({ route }) => route) };
       return { type: 'noRoute', failure: { code: 'no_route', message: result.message } };
     };

@@ -173,12 +173,17 @@ const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   routes: parts.map(({ route }) => route),
 });
 
-/** Returns a route request for the unsent amount, which is the payment's amount minus the parts in flight. */
-function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest {
-  return requestBeside(
-    { ...request, amountMsat: data.amountMsat },
-    outstanding(data).map(({ route }) => route),
-  );
+/** A node counts as offline once this many of its peers have said so. A hub has hundreds that would all say the same. */
+const OFFLINE_REPORTS = 4;
+
+/** Returns a route request for the amount that is not in flight. It avoids the forwarding nodes that are offline. */
+export function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest {
+  const hops = retryOf(data)?.offlineHops.filter(([, to]) => to !== request.payee) ?? [];
+  const numReports = (id: string): number => new Set(hops.flatMap(([from, to]) => (to === id ? from : []))).size;
+  const nodes = [...new Set(hops.map(([, to]) => to))].filter((id) => numReports(id) >= OFFLINE_REPORTS);
+  const routes = outstanding(data).map(({ route }) => route);
+  const whole = { ...request, amountMsat: data.amountMsat };
+  return requestBeside(nodes.length === 0 ? whole : without(whole, { nodes }), routes);
 }
 
 /**

@@ -126,13 +126,18 @@ function ofObstacle(obstacle: Obstacle, evidence: Evidence): Diagnosis {
         advice: 'Wait until the payments in flight have ended',
       };
     case 'parts': {
+      if (retry?.hasPartsInFlight === true)
+        return {
+          cause: 'the payment has reached its limit of parts',
+          advice: 'Try a smaller amount',
+        };
       const split =
         request.invoiced === true
           ? `allow ${MAX_PARTS} parts (maxParts) with an invoice that supports MPP`
           : 'pay an invoice, which can be split into parts';
       return {
         cause: `this amount needs more than ${maxParts === 1 ? 'one part' : `${maxParts} parts`}, which this payment does not allow`,
-        advice: atMostOr(retry?.hasPartsInFlight === true ? undefined : smallerAmount(obstacle, evidence), split),
+        advice: atMostOr(smallerAmount(obstacle, evidence), split),
       };
     }
     case 'cltv':

@@ -43,9 +43,9 @@ export interface RetryAdvice {
   /** False ends the payment: it succeeded, or the payee refused it (BOLT 4, "Receiving Failure Codes"). */
   readonly retry: boolean;
   /**
-   * The next request adds these to its exclusions. Each advice to retry excludes something, overrides a policy with a
-   * newer one or counts from a later block, so the next attempt differs. A node that keeps sending newer policies is
-   * stopped by the payment's own limit on attempts.
+   * The next request adds these to its exclusions. Except after `mpp_timeout`, each advice to retry excludes something,
+   * overrides a policy with a newer one or counts from a later block, so the next attempt differs. A node that keeps
+   * sending that failure or newer policies is stopped by the payment's own limit on attempts.
    */
   readonly exclude: Exclusions;
   /** Expiries must count from this height, because the payee's chain is ahead of ours. */
@@ -187,6 +187,8 @@ function fromPayee(recorder: FindingRecorder, { route, failure }: Failed): Verdi
   const before = route.hops.at(-2);
   // The payee is our own peer on this route, so we could do nothing differently.
   if (before === undefined) return DONE;
+  // This part arrived, and another one was late. The channels that worked are the ones to use again.
+  if (failure.type === 'mpp_timeout') return { retry: true, exclude: {} };
   // The HTLC was not what the onion says, so the node before the payee changed it.
   if (failure.type === 'final_incorrect_cltv_expiry' || failure.type === 'final_incorrect_htlc_amount') {
     return excludeNode(recorder, before.nodeId);

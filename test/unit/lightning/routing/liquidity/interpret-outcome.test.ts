@@ -346,9 +346,17 @@ describe('what the payee answers', () => {
     expect(verdictOf(advice)).toEqual({ retry: true, exclude: { nodes: [carol] } });
   });
 
-  it('leads to another route if the failure is temporary', () => {
+  it('excludes no channel if another part was late', () => {
     const { router, route } = setUp();
     expect(verdictOf(router.reportOutcome(failed(route, 2, { type: 'mpp_timeout' })))).toEqual({
+      retry: true,
+      exclude: {},
+    });
+  });
+
+  it('leads to another route if the failure is temporary', () => {
+    const { router, route } = setUp();
+    expect(verdictOf(router.reportOutcome(failed(route, 2, { type: 'temporary_node_failure' })))).toEqual({
       retry: true,
       exclude: { directions: [CAROL_DAVE] },
     });
