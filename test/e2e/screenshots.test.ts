@@ -195,6 +195,26 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     }
   });
 
+  it.skipIf(folder === undefined)('are taken of a payment across mainnet', { timeout: 400_000 }, async () => {
+    const hub = '03864ef025fde8fb587d989186ce6a4a186895ee44a926bfc370e2c366597a3f8f';
+    const channels = [['alice', hub, 5_000_000n]] as const;
+    const mesh = await startMesh({ graph: 'mainnet', seed: 1, model: { heldShare: 0 }, channels, processes: true });
+    const browser = await startBrowser();
+    try {
+      const { invoice, paymentHash } = await mesh.network.nodes()[1_360]!.invoice({ amountMsat: 200_000_000n });
+      await mesh.alice.pay({ invoice });
+      const visitor = await Visitor.open(browser, mesh.dashboard!, { width: 1_440, height: 900 });
+      await visitor.goTo(`#/mesh?payment=${paymentHash}&payer=alice`);
+      await visitor.sees('(temporary_channel_failure)');
+      await rest(5);
+      await visitor.page.screenshot({ path: join(folder!, 'network.png') });
+      expect(visitor.offences).toEqual([]);
+    } finally {
+      await browser.close();
+      await mesh.stop();
+    }
+  });
+
   it.skipIf(folder === undefined)('are taken of an audit and a lesson', { timeout: 400_000 }, async () => {
     const files = [{ name: 'alice.audit', bytes: await eventfulAudit() }];
     const pages = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));

@@ -44,7 +44,7 @@ function read<Schema extends z.ZodType>(schema: Schema, input: unknown): z.outpu
 /** The methods throw `ApiError`. */
 export function networkCommands(network: StandInNetwork, host: NetworkHost): TestNetwork {
   const { keyed } = network;
-  const nameOf = (node: number): string => `stand-in ${keyed.alias(node) ?? keyed.fileId(node).slice(0, 12)}`;
+  const nameOf = (node: number): string => `stand-in ${keyed.name(node)}`;
 
   const standIn = (node: number): StandIn => ({
     nodeId: keyed.graph.nodeId(node),

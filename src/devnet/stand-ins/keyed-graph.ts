@@ -33,12 +33,17 @@ export class KeyedGraph {
   readonly seed: string;
   readonly graph = new ChannelGraph();
   /** Returns the value of `LightningOptions.givenGraph` for the user's nodes. */
-  readonly image = once(() => encodeGivenGraph(this.graph.columns(), (node) => this.alias(node)));
+  readonly image = once(() => encodeGivenGraph(this.graph.columns(), (node) => this.name(node)));
   /** Returns the nodes that have an enabled channel, from the largest capacity down. */
   readonly largestNodes = once((): readonly number[] => {
     const sizes = this.#fileIds.map((id, node) => ({ id, node, size: Number(this.enabledCapacityMsat(node)) }));
     const sorted = sizes.filter(({ size }) => size > 0).toSorted((a, b) => b.size - a.size || (a.id < b.id ? -1 : 1));
     return sorted.map(({ node }) => node);
+  });
+  /** Saved state refers to nodes and channels by their places, so it fits only a graph with the same fingerprint. */
+  readonly fingerprint = once(() => {
+    const { ends, shortChannelId, capacity } = this.graph.columns();
+    return hexOf(sha256(utf8.encode([this.#fileIds, ends, shortChannelId, capacity].join(' '))));
   });
   readonly #fileIds: NodeId[] = [];
   readonly #byFileId = new Map<NodeId, number>();
@@ -94,6 +99,11 @@ export class KeyedGraph {
     return this.#aliases.get(this.fileId(node));
   }
 
+  /** The user's nodes see this as the alias, so that people recognize a node although its id is new. */
+  name(node: number): string {
+    return this.alias(node) ?? this.fileId(node).slice(0, 12);
+  }
+
   source(edge: number): number {
     return this.graph.arrays().ends[edge] as number;
   }
@@ -137,7 +147,7 @@ export class KeyedGraph {
     const word = pastedWord(String(ref));
     const found = this.#byFileId.get(word.toLowerCase()) ?? this.graph.nodeIndex(word.toLowerCase());
     if (found !== undefined) return found;
-    const named = [...this.#fileIds.keys()].filter((node) => this.alias(node)?.toLowerCase() === word.toLowerCase());
+    const named = [...this.#fileIds.keys()].filter((node) => this.name(node).toLowerCase() === word.toLowerCase());
     if (named.length === 1) return named[0] as number;
     const ids = named.slice(0, 5).map((node) => this.fileId(node));
     throw named.length === 0

@@ -1,7 +1,5 @@
 /** A network of stand-ins: puts its parts together, saves and restores its state, and checks its balances. */
-import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { hexOf } from '../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { once } from '../../../protocols/once.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
@@ -32,14 +30,11 @@ export interface Run extends PayerParts {
   readonly signal: AbortSignal;
 }
 
-export const fingerprintOf = ({ image }: KeyedGraph): string => hexOf(sha256(image()));
-
 export class StandInNetwork {
   readonly keyed: KeyedGraph;
   readonly model: Model;
   readonly gateways = new Gateways((node, message) => this.#run.relay.fromGateway(node, message));
   readonly surroundings: Surroundings;
-  readonly #fingerprint = once(() => fingerprintOf(this.keyed));
   #ending = new AbortController();
   #numSuspensions = 0;
   #run: Run;
@@ -69,8 +64,8 @@ export class StandInNetwork {
     const { state, clock } = this.#run;
     for (const [hash, { expiresAtMs }] of Object.entries(state.invoices))
       if (expiresAtMs <= clock.now()) delete state.invoices[hash];
-    const { seed } = this.keyed;
-    return { version: 1, seed, model: this.model, fingerprint: this.#fingerprint(), state: encodeJson(state) };
+    const { seed, fingerprint } = this.keyed;
+    return { version: 1, seed, model: this.model, fingerprint: fingerprint(), state: encodeJson(state) };
   }
 
   restore({ state }: SavedNetwork): void {

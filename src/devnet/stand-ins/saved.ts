@@ -6,7 +6,6 @@ import { withGateways } from './gateway-nodes.ts';
 import { KeyedGraph } from './keyed-graph.ts';
 import { mainnetChannels } from './mainnet/mainnet.ts';
 import { modelSchema, type Model, type ModelInput } from './model.ts';
-import { fingerprintOf } from './network.ts';
 
 /** The graph is too large to be saved, so its fingerprint stands for it. */
 export const savedNetworkSchema = z.object({
@@ -52,7 +51,7 @@ export async function planNetwork({ graph, seed, model, earlier }: NetworkOrigin
   const keyed = new KeyedGraph(saved?.seed ?? seed);
   if (graph === 'mainnet') for (const channel of mainnetChannels()) keyed.addChannel(channel);
   else await (await import('./files/read-graph.ts')).readGraph(graph, keyed);
-  if (saved !== undefined && saved.fingerprint !== fingerprintOf(keyed))
+  if (saved !== undefined && saved.fingerprint !== keyed.fingerprint())
     refuse(`${earlier?.path} began with another graph than ${graph}: give the same file as then`);
   return { keyed, model: chosen, saved, withGateways: (topology) => withGateways(keyed, topology) };
 }

@@ -114,15 +114,16 @@ export function lndEdgeOf(node: Node, edge: Edge): MessageInitShape<typeof Chann
 
 export function lndNodeOf(node: Node, pubKey: NodeId): MessageInitShape<typeof LightningNodeSchema> {
   const announced = knownNode(node.gossip.store, pubKey)?.message;
-  const isSelf = pubKey === node.nodeId;
+  const [isSelf, alias] = [pubKey === node.nodeId, aliasOf(node, pubKey)];
   const profile = isSelf ? { ...node.options.profile, features: asChosen(nodeFeatures, node.options) } : announced;
   const hosts = isSelf
     ? urisOf(node).map((uri) => uri.slice(pubKey.length + 1))
     : announcedAddresses(node.gossip.store, pubKey);
   return {
-    lastUpdate: announced?.timestamp ?? 0,
+    // A stand-in has an alias without an announcement. Clients leave out a node whose time is 0.
+    lastUpdate: announced?.timestamp ?? (alias === undefined ? 0 : 1),
     pubKey,
-    alias: isSelf ? node.options.profile.alias : (aliasOf(node, pubKey) ?? ''),
+    alias: isSelf ? node.options.profile.alias : (alias ?? ''),
     addresses: hosts.map((addr) => ({ network: 'tcp', addr })),
     color: profile ? `#${hexOf(profile.rgbColor)}` : '#000000',
     features: profile ? featuresOf(featureBits(profile.features)) : {},

@@ -1,20 +1,18 @@
 /** Converts the graph of a test network to and from the bytes that its nodes are given (`LightningOptions.givenGraph`). */
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { GraphColumns } from '../routing/graph/graph-arrays.ts';
-import { ALIAS_BYTES, decodeImage, encodeImage, NOT_ANNOUNCED, type GraphImage } from './graph-image.ts';
+import { ALIAS_BYTES, decodeImage, encodeImage, type GraphImage } from './graph-image.ts';
 import { flagsOf, STANDS } from './known-channels.ts';
 
-export function encodeGivenGraph(columns: GraphColumns, aliasOf: (node: number) => string | undefined): Uint8Array {
+export function encodeGivenGraph(columns: GraphColumns, aliasOf: (node: number) => string): Uint8Array {
   const [numChannels, numNodes] = [columns.shortChannelId.length, columns.nodeUsable.length];
   // The store finds channels by the end of their funding txid, so each channel needs one of its own.
   const fundingTxid = new Uint8Array(32 * numChannels);
   const txids = new DataView(fundingTxid.buffer);
   for (let c = 0; c < numChannels; c++) txids.setUint32(32 * c + 28, c);
   const nodeAlias = new Uint8Array(ALIAS_BYTES * numNodes);
-  const nodeTimestamp = new Uint32Array(numNodes).map((_, node) => {
-    const alias = nodeAlias.subarray(ALIAS_BYTES * node, ALIAS_BYTES * (node + 1));
-    return new TextEncoder().encodeInto(aliasOf(node) ?? '', alias).written > 0 ? 0 : NOT_ANNOUNCED;
-  });
+  for (let node = 0; node < numNodes; node++)
+    new TextEncoder().encodeInto(aliasOf(node), nodeAlias.subarray(ALIAS_BYTES * node, ALIAS_BYTES * (node + 1)));
   return encodeImage({
     ...columns,
     fundingTxid,
@@ -22,7 +20,7 @@ export function encodeGivenGraph(columns: GraphColumns, aliasOf: (node: number) 
     spentHeight: new Uint32Array(numChannels).fill(STANDS),
     featuresKnown: new Uint8Array(numChannels).fill(flagsOf(true, 'given')),
     checksum: new Uint32Array(2 * numChannels),
-    nodeTimestamp,
+    nodeTimestamp: new Uint32Array(numNodes),
     nodeAlias,
   });
 }

@@ -76,7 +76,9 @@ function placeName(board: LabelBoard, scene: Scene, node: PlacedNode, lines: rea
     around(board.sized(text), ...anchor, gap).slice(0, isCrowded && !isNeeded ? 4 : undefined);
   const framed = (text: readonly Line[]): Label[] =>
     isNeeded
-      ? FAR.slice(0, 2).flatMap((more) => around({ ...board.sized(text, 3), anchor }, ...anchor, gap + more))
+      ? FAR.slice(0, text === all && route !== undefined ? undefined : 2).flatMap((more) =>
+          around({ ...board.sized(text, 3), anchor }, ...anchor, gap + more),
+        )
       : [];
   // A label far from its node would be read as another's, so it rather leaves the reason of a failure to the list.
   const brief = all.filter(({ colour }) => colour !== 'bad');

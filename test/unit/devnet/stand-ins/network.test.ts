@@ -1,0 +1,255 @@
+import { createRequire } from 'node:module';
+import { describe, expect, it } from 'vitest';
+import { startMesh, type MeshOptions } from '../../../../src/devnet/testing/testing.ts';
+import { CALM, described, fileWith, TOWN, type Link } from '../../../harness/graph/described.ts';
+import { nodeNamed } from '../../../harness/graph/graph.ts';
+import { meshFor } from '../../../harness/mesh/test-meshes.ts';
+
+const lnService = createRequire(import.meta.url)('ln-service');
+const { authenticatedLndGrpc, getNetworkGraph, getRouteToDestination, pay: lndPay, payViaRoutes } = lnService;
+const [HUB, AMOUNT, CHEAP_SHOP] = [nodeNamed('hub'), 100_000_000n, '800001x1x1'];
+
+async function town(options: MeshOptions = {}, links: readonly Link[] = TOWN) {
+  const graph = fileWith(described(links));
+  const mesh = await meshFor({ seed: 1, model: CALM, channels: [['alice', HUB, 5_000_000n]], ...options, graph });
+  const [alice, { network }] = [mesh.node('alice'), mesh];
+  const pay = async (payee = 'shop', amountMsat = AMOUNT) =>
+    alice.pay({ invoice: (await network.node(payee).invoice({ amountMsat })).invoice });
+  /** Begins a payment, and lets it run into whatever holds it. */
+  const begin = async () => {
+    const paying = pay().catch(() => undefined);
+    await mesh.wait(2_000);
+    return { paying, paymentHash: (await alice.payments()).payments[0]!.paymentHash };
+  };
+  const isSound = async () => {
+    await mesh.settle();
+    expect(await mesh.faults()).toEqual([]);
+  };
+  return { mesh, graph, alice, network, pay, begin, isSound };
+}
+
+const codesOf = ({ attempts }: { attempts: { status: string; failure?: { code: string } | undefined }[] }) =>
+  attempts.map(({ status, failure }) => failure?.code ?? status);
+
+describe('a stand-in', () => {
+  it('forwards for its fee, and moves its hidden balance', async () => {
+    const { network, pay, isSound } = await town();
+    const payment = await pay();
+    // The hub's 100 ppm also cover the 11,000 msat of the next node.
+    expect(payment).toMatchObject({ status: 'succeeded', feeMsat: 22_001n, destinationAlias: 'shop' });
+    expect(network.node('shop').receivedMsat(payment.paymentHash)).toBe(AMOUNT);
+    expect(network.channel(CHEAP_SHOP).balanceMsat('shop')).toBe(500_000_000n + AMOUNT);
+    expect(network.channel('800000x1x1').balanceMsat('cheap')).toBe(500_011_000n + AMOUNT);
+    await isSound();
+  });
+
+  it('fails an HTLC for its balance or an offline peer, and the payer reads who said so', async () => {
+    const { network, pay, isSound } = await town();
+    network.channel(CHEAP_SHOP).setBalance('cheap', 0n);
+    const first = await pay();
+    expect(first.status).toBe('succeeded');
+    expect(first.attempts[0]?.failure).toMatchObject({
+      code: 'temporary_channel_failure',
+      nodeId: network.node('cheap').nodeId,
+      shortChannelId: CHEAP_SHOP,
+    });
+    network.node('far').set({ offline: true });
+    expect(codesOf(await pay('far', 1_000_000n)).at(-1)).toBe('channel_disabled');
+    await isSound();
+  });
+
+  it('refuses a wrong fee, expiry, channel or payment by the rules of a whole node', async () => {
+    const { alice, network, isSound } = await town();
+    const { lnd } = authenticatedLndGrpc(alice.lnd);
+    const destination = network.node('shop').nodeId;
+    const found = await getRouteToDestination({ lnd, destination, tokens: 1_000 });
+    const failureWith = async (
+      change: (hops: { forward_mtokens: string; timeout: number; channel: string }[]) => void,
+    ) => {
+      const { route } = structuredClone(found);
+      change(route.hops);
+      return payViaRoutes({ lnd, routes: [route] }).catch((error: unknown[]) => error[1]);
+    };
+    expect(await failureWith(() => {})).toBe('UnknownPaymentHash');
+    expect(await failureWith((hops) => (hops[0]!.forward_mtokens = '1001099'))).toBe('FeeInsufficient');
+    expect(await failureWith((hops) => (hops[0]!.timeout -= 1))).toBe('IncorrectCltvExpiry');
+    expect(await failureWith((hops) => (hops[2]!.channel = '800004x1x1'))).toBe('UnknownNextPeer');
+    await isSound();
+  });
+
+  it('collects the parts of a payment, and takes keysend', async () => {
+    const { alice, network, pay, isSound } = await town();
+    const large = await pay('shop', 800_000_000n);
+    expect(large.status).toBe('succeeded');
+    expect(codesOf(large).filter((code) => code === 'succeeded').length).toBeGreaterThan(1);
+    const { paymentHash } = await alice.keysend({ nodeId: network.node('far').nodeId, amountMsat: 1_000_000n });
+    expect(network.node('far').receivedMsat(paymentHash)).toBe(1_000_000n);
+    await isSound();
+  });
+
+  it.each([false, true])('pays a node behind a private channel, blinded: %s', async (blind) => {
+    const { alice, network, isSound } = await town({ channels: [{ from: 'alice', to: HUB, private: true }] });
+    network.channel('800000x1x1').setBalance('cheap', 0n);
+    const { invoice, paymentHash } = await alice.invoice({ amountMsat: AMOUNT, blind });
+    expect(await network.node('far').pay({ invoice })).toMatchObject({ status: 'succeeded', paymentHash });
+    expect((await alice.invoices({ paymentHash })).invoices[0]?.status).toBe('paid');
+    await isSound();
+  });
+
+  it('holds an HTLC for its time, until it is released, or until it would expire', async () => {
+    const { mesh, alice, network, begin, isSound } = await town();
+    network.node('cheap').set({ heldSeconds: 600 });
+    const first = await begin();
+    expect(network.held()).toMatchObject([{ paymentHash: first.paymentHash, nodeId: network.node('cheap').nodeId }]);
+    await mesh.wait(590_000);
+    expect((await alice.payment({ paymentHash: first.paymentHash })).status).toBe('inFlight');
+    await mesh.wait(10_000);
+    expect((await alice.payment({ paymentHash: first.paymentHash })).status).toBe('succeeded');
+    network.node('shop').set({ heldSeconds: 86_400 });
+    network.node('cheap').set({ heldSeconds: undefined });
+    const second = await begin();
+    expect(await network.release()).toBe(1);
+    expect((await second.paying)?.status).toBe('succeeded');
+    const third = await begin();
+    await mesh.wait(60_000);
+    for (let blocks = 0; blocks < 150; blocks += 10) await mesh.mine(10);
+    expect((await alice.payment({ paymentHash: third.paymentHash })).status).toBe('failed');
+    expect((await alice.channels()).channels).toMatchObject([{ state: 'normal' }]);
+    await isSound();
+  });
+
+  it('sends traffic through a node while its fees are low', async () => {
+    const channels = [HUB, nodeNamed('far')].map((end) => ['alice', end, 5_000_000n] as const);
+    const { mesh, alice, network, isSound } = await town({ channels });
+    const demand = { payments: 20, payers: ['hub'], payees: ['far'], maxAmountMsat: 10_000_000n };
+    const numForwards = async () => (await alice.forwards()).forwards.length;
+    expect(await network.traffic(demand)).toEqual({ succeeded: 20, failed: 0, inFlight: 0 });
+    expect(await numForwards()).toBe(20);
+    await alice.setpolicy({ feeBaseMsat: 9_000n });
+    await mesh.wait(120_000);
+    expect((await network.traffic(demand)).succeeded).toBe(20);
+    expect(await numForwards()).toBe(20);
+    await isSound();
+  });
+});
+
+describe('a mesh with a graph', () => {
+  it('runs the same with the same seed', async () => {
+    const run = async (seed: number) => {
+      const { mesh, network, pay } = await town({ seed, model: { offlineShare: 0.1, heldShare: 0 } });
+      const payments = [await pay(), await pay('far', 3n * AMOUNT)];
+      return { payments, balanceMsat: network.channel(CHEAP_SHOP).balanceMsat('shop'), story: mesh.story() };
+    };
+    const first = await run(1);
+    expect(await run(1)).toEqual(first);
+    expect((await run(2)).balanceMsat).not.toBe(first.balanceMsat);
+  });
+
+  it('reverts and saves its balances, conditions and held HTLCs', async () => {
+    const { mesh, graph, alice, network, begin, isSound } = await town();
+    network.node('shop').set({ heldSeconds: 600 });
+    const { paymentHash } = await begin();
+    const here = await mesh.snapshot();
+    await mesh.save(`${graph}.mesh`);
+    await isSound();
+    await mesh.revert(here);
+    expect(network.channel(CHEAP_SHOP).balanceMsat('shop')).toBe(500_000_000n);
+    expect(network.held()).toMatchObject([{ paymentHash }]);
+    await mesh.warp('11m');
+    await mesh.wait(5_000);
+    expect((await alice.payment({ paymentHash })).status).toBe('succeeded');
+    await isSound();
+
+    const from = `${graph}.mesh`;
+    await expect(startMesh({ from })).rejects.toThrow('give the same graph again');
+    await expect(startMesh({ from, graph: fileWith(described(TOWN.slice(1))) })).rejects.toThrow('another graph');
+    const again = await meshFor({ from, graph, seed: 1 });
+    await again.settle();
+    expect(again.network.node('shop').receivedMsat(paymentHash)).toBe(AMOUNT);
+    expect(await again.faults()).toEqual([]);
+  });
+
+  it('opens a mesh that was saved in the first format, with a held HTLC', async () => {
+    const from = new URL('../../../released/stand-ins-1.mesh', import.meta.url).pathname;
+    const mesh = await meshFor({ from, graph: fileWith(described(TOWN)), seed: 1 });
+    const [{ paymentHash = '' } = {}] = mesh.network.held();
+    await mesh.settle();
+    expect(mesh.network.node('shop').receivedMsat(paymentHash)).toBe(AMOUNT);
+    expect(mesh.network.channel(CHEAP_SHOP).balanceMsat('shop')).toBe(500_000_000n + AMOUNT);
+    expect(await mesh.faults()).toEqual([]);
+  });
+
+  it.each(['alice', HUB])('ends a payment that was held while %s was down', async (name) => {
+    const { mesh, alice, network, begin, isSound } = await town();
+    network.node('shop').set({ heldSeconds: 30 });
+    const { paymentHash } = await begin();
+    await mesh.kill(name);
+    await mesh.wait(60_000);
+    await isSound();
+    expect((await alice.payment({ paymentHash })).status).toBe('succeeded');
+  });
+
+  it('joins two nodes across the graph, also by a channel that is added later', async () => {
+    const { mesh, alice, isSound } = await town({ nodes: ['alice', 'bob'] });
+    await mesh.addChannel(['bob', nodeNamed('far')]);
+    const { invoice } = await mesh.node('bob').invoice({ amountMsat: AMOUNT });
+    expect((await alice.pay({ invoice })).attempts.at(-1)?.route.hops).toHaveLength(5);
+    await isSound();
+  });
+
+  it("serves the graph and pays through lnd's API", async () => {
+    const { alice, network, isSound } = await town();
+    const { lnd } = authenticatedLndGrpc(alice.lnd);
+    const { channels, nodes } = await getNetworkGraph({ lnd });
+    expect(channels.map(({ id }: { id: string }) => id)).toContain(CHEAP_SHOP);
+    expect(nodes.map(({ alias }: { alias: string }) => alias)).toContain('far');
+    const { invoice } = await network.node('shop').invoice({ amountMsat: AMOUNT });
+    expect(await lndPay({ lnd, request: invoice })).toMatchObject({ is_confirmed: true, fee_mtokens: '22001' });
+    await isSound();
+  });
+
+  it('reads what its own node exports', async () => {
+    const { alice } = await town();
+    const exported = await fetch(`${alice.url}/v1/graph`, { headers: { authorization: `Bearer ${alice.token}` } });
+    const { network } = await meshFor({ graph: fileWith(await exported.text()), nodes: ['bob'] });
+    expect(network.node('shop').capacitySat).toBe(3_000_000n);
+  });
+
+  it('says what is wrong with its options', async () => {
+    const graph = fileWith(described(TOWN));
+    await expect(startMesh({ graph, channels: [['alice', nodeNamed('x')]] })).rejects.toThrow('no node with a channel');
+    await expect(startMesh({ channels: [['alice', HUB]] })).rejects.toThrow('give it a graph');
+    await expect(startMesh({ nodes: ['alice'], model: CALM })).rejects.toThrow('give a graph as well');
+    await expect(startMesh({ graph, nodes: ['alice'], model: { offlineShare: 2 } })).rejects.toThrow('from 0 to 1');
+  });
+});
+
+describe('a payer', () => {
+  it('gives up on an offline hub after four of its peers have reported it', async () => {
+    const peers = Array.from({ length: 12 }, (_, index) => `peer${index}`);
+    const links = peers.flatMap((peer): Link[] => [
+      ['hub', peer],
+      [peer, 'lsp'],
+    ]);
+    const { network, pay } = await town({}, [...links, ['lsp', 'shop']]);
+    network.node('lsp').set({ offline: true });
+    const payment = await pay('shop', 1_000_000n);
+    expect(codesOf(payment)).toEqual(Array(4).fill('channel_disabled'));
+    expect(payment.failure?.message).toContain('lsp');
+    // A payee has only its own channels, so each of them is worth an attempt.
+    expect((await pay('lsp', 1_000_000n)).attempts).toHaveLength(12);
+  });
+
+  it('uses the same channels again after one part was late', async () => {
+    const { mesh, alice, network, isSound } = await town();
+    network.node('costly').set({ heldSeconds: 70 });
+    const { invoice } = await network.node('shop').invoice({ amountMsat: 800_000_000n });
+    const paying = alice.pay({ invoice, timeoutSeconds: 240 });
+    await mesh.wait(50_000);
+    network.node('costly').set({ heldSeconds: undefined });
+    await mesh.wait(100_000);
+    expect(codesOf(await paying)).toContain('mpp_timeout');
+    expect((await paying).status).toBe('succeeded');
+    await isSound();
+  });
+});
