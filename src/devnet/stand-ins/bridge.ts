@@ -64,10 +64,8 @@ export class Bridge implements HtlcBridge {
   #messageOf(channelIndex: number, notice: HtlcNotice): FromGateway | undefined {
     if (notice.type === 'htlcOffered') return undefined;
     if (notice.type === 'htlcRefused') {
-      const key = notice.reference.slice(REFERENCE.length);
-      return notice.reference.startsWith(REFERENCE)
-        ? { type: 'refused', key, failure: channelFailure(NO_UPDATE) }
-        : undefined;
+      if (!notice.reference.startsWith(REFERENCE)) return undefined;
+      return { type: 'refused', key: notice.reference.slice(REFERENCE.length), failure: channelFailure(NO_UPDATE) };
     }
     const { htlc } = notice;
     const location = { channelIndex, id: htlc.id };
@@ -107,9 +105,7 @@ export class Bridge implements HtlcBridge {
       const { instruction } = readOnion(htlc, options.signer.node);
       if (instruction.type === 'fail') return false;
       if (instruction.type === 'forward')
-        return (
-          outgoingChannel(payments.directory, instruction.next).channel === undefined && !held.wants(instruction.next)
-        );
+        return !outgoingChannel(payments.directory, instruction.next).channel && !held.wants(instruction.next);
       const { keysendPreimage, amp } = instruction.payload;
       return keysendPreimage === undefined && amp === undefined && invoices.get(htlc.paymentHash) === undefined;
     } catch (error) {
@@ -125,17 +121,14 @@ export class Bridge implements HtlcBridge {
       ...own,
       isUsable: own.isUsable && directory.freeMsat(own.channelIndex) >= next.amountMsat,
     });
-    const chosen =
-      incoming === undefined || channel === undefined
-        ? (channel?.channelIndex ?? ({ type: 'unknown_next_peer' } as const))
-        : choose(
-            { incoming, next, blockHeight: directory.blockHeight() },
-            {
-              named: funded(channel),
-              toPeer: () => directory.toPeer(channel.peer).map(funded),
-              update: () => directory.channelUpdate(channel.channelIndex, shortChannelId),
-            },
-          );
+    const choices = {
+      named: channel && funded(channel),
+      toPeer: () => (channel ? directory.toPeer(channel.peer).map(funded) : []),
+      update: () => (channel ? directory.channelUpdate(channel.channelIndex, shortChannelId) : NO_UPDATE),
+    };
+    const chosen = incoming
+      ? choose({ incoming, next, blockHeight: directory.blockHeight() }, choices)
+      : (channel?.channelIndex ?? channelFailure(NO_UPDATE));
     const { amountMsat, cltvExpiry, onion: onionRoutingPacket, pathKey } = next;
     const key = onionKey(onionRoutingPacket);
     if (typeof chosen !== 'number')

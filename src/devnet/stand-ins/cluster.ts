@@ -26,12 +26,8 @@ export class ClusterStandIns {
   readonly #statePath: string;
 
   /** `nodes` is the cluster's list, which changes in place. */
-  constructor(
-    { keyed, model, saved, withGateways }: NetworkPlan,
-    group: ProcessGroup,
-    state: StateFolder,
-    nodes: readonly NodeProcess[],
-  ) {
+  constructor(plan: NetworkPlan, group: ProcessGroup, state: StateFolder, nodes: readonly NodeProcess[]) {
+    const { keyed, model, saved, withGateways } = plan;
     const clock = { ...systemClock, now: () => Date.now() + 1_000 * group.warpedSeconds };
     this.network = new StandInNetwork(keyed, model, {
       clocks: { work: clock, waiting: clock },

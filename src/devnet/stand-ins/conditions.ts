@@ -11,61 +11,39 @@ export interface Overrides {
 
 const around = (median: number, random: Seeded): number => median * 5 ** (2 * random.next() - 1);
 
-/** Each value follows from the seed and the id in the file, so the order of the file and of the questions is irrelevant. */
-export class NetworkConditions {
-  readonly #keyed: KeyedGraph;
-  readonly #model: Model;
-  readonly #overrides: Overrides;
-  readonly #isGatewayUp: (node: number) => boolean | undefined;
-
-  /** `isGatewayUp` returns undefined for a node without a gateway. */
-  constructor(
-    keyed: KeyedGraph,
-    model: Model,
-    overrides: Overrides,
-    isGatewayUp: (node: number) => boolean | undefined,
-  ) {
-    this.#keyed = keyed;
-    this.#model = model;
-    this.#overrides = overrides;
-    this.#isGatewayUp = isGatewayUp;
-  }
-
-  isOffline(node: number): boolean {
-    const isUp = this.#isGatewayUp(node);
-    if (isUp !== undefined) return !isUp;
-    return this.#overrides.nodes[node]?.offline ?? this.#random('offline', node).next() < this.#model.offlineShare;
-  }
-
+export interface NetworkConditions {
+  isOffline(node: number): boolean;
   /** Whether an HTLC cannot cross the edge, because the channel or the node at its far end is offline. */
-  isCut(edge: number): boolean {
-    return this.#overrides.channels[edge >> 1]?.offline === true || this.isOffline(this.#keyed.source(edge ^ 1));
-  }
-
+  isCut(edge: number): boolean;
   /** Returns how long an HTLC takes to reach a node. Its resolution takes as long on the way back. */
-  latencyMs(node: number, edge: number | undefined): number {
-    return Math.round(
-      this.#set('latencyMs', node, edge) ?? around(this.#model.latencyMs, this.#random('latency', node)),
-    );
-  }
-
+  latencyMs(node: number, edge: number | undefined): number;
   /** Returns for how long a node holds the HTLC with this serial number, or undefined if it does not hold it. */
-  heldMs(node: number, edge: number | undefined, serial: number): number | undefined {
-    const { heldShare, heldSeconds } = this.#model;
-    const random = new Seeded(`${this.#keyed.seed} htlc ${serial}`);
-    const seconds = this.#set('heldSeconds', node, edge);
-    // A test that sets only the time means every HTLC.
-    if (random.next() >= (this.#set('heldShare', node, edge) ?? (seconds === undefined ? heldShare : 1)))
-      return undefined;
-    return Math.round(1_000 * (seconds ?? around(heldSeconds, random)));
-  }
+  heldMs(node: number, edge: number | undefined, serial: number): number | undefined;
+}
 
-  #set(key: Exclude<keyof Conditions, 'offline'>, node: number, edge: number | undefined): number | undefined {
-    const { nodes, channels } = this.#overrides;
-    return (edge === undefined ? undefined : channels[edge >> 1]?.[key]) ?? nodes[node]?.[key];
-  }
-
-  #random(purpose: string, node: number): Seeded {
-    return new Seeded(`${this.#keyed.seed} ${purpose} ${this.#keyed.fileId(node)}`);
-  }
+/** Each value follows from the seed and the id in the file. `isGatewayDown` is undefined for a node without a gateway. */
+export function networkConditions(
+  keyed: KeyedGraph,
+  model: Model,
+  { nodes, channels }: Overrides,
+  isGatewayDown: (node: number) => boolean | undefined,
+): NetworkConditions {
+  const randomOf = (purpose: string, node: number): Seeded =>
+    new Seeded(`${keyed.seed} ${purpose} ${keyed.fileId(node)}`);
+  const given = (key: Exclude<keyof Conditions, 'offline'>, node: number, edge = -1): number | undefined =>
+    channels[edge >> 1]?.[key] ?? nodes[node]?.[key];
+  const isOffline = (node: number): boolean =>
+    isGatewayDown(node) ?? nodes[node]?.offline ?? randomOf('offline', node).next() < model.offlineShare;
+  return {
+    isOffline,
+    isCut: (edge) => channels[edge >> 1]?.offline === true || isOffline(keyed.source(edge ^ 1)),
+    latencyMs: (node, edge) =>
+      Math.round(given('latencyMs', node, edge) ?? around(model.latencyMs, randomOf('latency', node))),
+    heldMs(node, edge, serial) {
+      const [random, seconds] = [new Seeded(`${keyed.seed} htlc ${serial}`), given('heldSeconds', node, edge)];
+      // A test that sets only the time means every HTLC.
+      const share = given('heldShare', node, edge) ?? (seconds === undefined ? model.heldShare : 1);
+      return random.next() < share ? Math.round(1_000 * (seconds ?? around(model.heldSeconds, random))) : undefined;
+    },
+  };
 }

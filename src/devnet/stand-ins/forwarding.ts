@@ -41,16 +41,9 @@ export function choose({ incoming, next, blockHeight }: Forward, choices: Choice
   if (isSurcharge(inboundFee) && incoming.amountMsat < next.amountMsat + dueMsat)
     return { type: 'fee_insufficient', htlcMsat: incoming.amountMsat, channelUpdate: choices.update() };
   const isBlinded = next.pathKey !== undefined;
-  const choice = chooseChannel({
-    incoming,
-    outgoing: next,
-    blockHeight,
-    isBlinded,
-    named,
-    toPeer: () => choices.toPeer().map(discounted),
-    refusedBy: [],
-    admissionTo: () => 'pass',
-  });
+  const toPeer = (): Candidate[] => choices.toPeer().map(discounted);
+  const forward = { incoming, outgoing: next, blockHeight, isBlinded };
+  const choice = chooseChannel({ ...forward, named, toPeer, refusedBy: [], admissionTo: () => 'pass' });
   if (choice !== undefined) return choice.channel.channelIndex;
   const channelUpdate = choices.update();
   const failure = forwardingFailure(incoming, next, { ...named, channelUpdate }, blockHeight, isBlinded);

@@ -41,21 +41,16 @@ export async function startWithStandIns(
 
 /** A revert replaces the simulation, so its clock is looked up for each call. */
 function networkOf(host: MeshHost, { keyed, model }: NetworkPlan): StandInNetwork {
-  const now = (): number => host.simulation.clock.now();
-  const work: Clock = {
-    now,
+  const clockFor = (kind: 'forWork' | 'forWaiting'): Clock => ({
+    now: () => host.simulation.clock.now(),
     setTimer(delayMs, callback) {
-      host.pace.rush(delayMs);
-      return host.simulation.clock.forWork.setTimer(delayMs, callback);
+      if (kind === 'forWork') host.pace.rush(delayMs);
+      return host.simulation.clock[kind].setTimer(delayMs, callback);
     },
-  };
-  const waiting: Clock = {
-    now,
-    setTimer: (delayMs, callback) => host.simulation.clock.forWaiting.setTimer(delayMs, callback),
-  };
+  });
   let secrets = host.simulation.random.fork('stand-ins');
   const network = new StandInNetwork(keyed, model, {
-    clocks: { work, waiting },
+    clocks: { work: clockFor('forWork'), waiting: clockFor('forWaiting') },
     randomBytes: (size) => secrets.bytes(size),
     hasGateway: (id) => host.gatewayFor(id) !== undefined,
   });

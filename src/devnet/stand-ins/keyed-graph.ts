@@ -78,7 +78,7 @@ export class KeyedGraph {
   addAlias(fileId: NodeId, alias: string): undefined {
     if (this.#aliases.size > 2 * MAX_CHANNELS) throw new InputError('invalid_value', 'the graph has too many nodes');
     const { read } = utf8.encodeInto(alias, new Uint8Array(32));
-    if (read > 0) this.#aliases.set(fileId, alias.slice(0, read).split('').join(''));
+    if (read > 0) this.#aliases.set(fileId, structuredClone(alias.slice(0, read))); // A slice would keep the whole text.
   }
 
   #idOf(fileId: NodeId): NodeId {

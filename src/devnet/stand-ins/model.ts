@@ -39,7 +39,7 @@ export const conditionsSchema = fields('the conditions', {
 export type Conditions = z.output<typeof conditionsSchema>;
 
 export const someMsat = amount('msat', 1n, MAX_MSAT).optional();
-const someNodes = z.array(z.string(), { error: 'expected a list of node ids' }).max(100_000).readonly().optional();
+const someNodes = z.array(z.string(), { error: 'expected a list of node ids' }).max(1_000).readonly().optional();
 
 /** Payers and payees are drawn in proportion to their capacity, and amounts are log-uniform. */
 export const demandSchema = fields('the traffic', {

@@ -5,7 +5,7 @@ import { once } from '../../../protocols/once.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import { MeshError } from '../testing/mesh-error.ts';
-import { NetworkConditions } from './conditions.ts';
+import { networkConditions } from './conditions.ts';
 import { Gateways } from './gateways.ts';
 import { HiddenBalances } from './hidden-balances.ts';
 import type { KeyedGraph } from './keyed-graph.ts';
@@ -55,9 +55,7 @@ export class StandInNetwork {
   /** Ends all timers, and rejects the calls that wait for a payment. */
   stop(): void {
     this.#run.relay.stop();
-    this.#ending.abort(
-      new MeshError('mesh_stopped', 'the mesh was stopped, reverted or warped, or has taken a snapshot'),
-    );
+    this.#ending.abort(new MeshError('mesh_stopped', 'the mesh was stopped, reverted, warped or saved in a snapshot'));
   }
 
   save(): SavedNetwork {
@@ -115,20 +113,11 @@ export class StandInNetwork {
   #begin(state: NetworkState): Run {
     const { keyed, model, gateways } = this;
     const { clocks, randomBytes, hasGateway } = this.surroundings;
-    const isGatewayUp = (node: number): boolean | undefined =>
-      hasGateway(keyed.fileId(node)) ? gateways.isReady(node) : undefined;
-    const graphState = {
-      keyed,
-      state,
-      balances: new HiddenBalances(keyed.graph, keyed.seed, model.balances, state.movedMsat),
-      conditions: new NetworkConditions(keyed, model, state, isGatewayUp),
-    };
-    const relay = new Relay({
-      ...graphState,
-      clocks,
-      tellGateway: (node, message) => gateways.tell(node, message),
-      mayHold: () => this.#numSuspensions === 0,
-    });
+    const isGatewayDown = (node: number): boolean | undefined =>
+      hasGateway(keyed.fileId(node)) ? !gateways.isReady(node) : undefined;
+    const balances = new HiddenBalances(keyed.graph, keyed.seed, model.balances, state.movedMsat);
+    const graphState = { keyed, state, balances, conditions: networkConditions(keyed, model, state, isGatewayDown) };
+    const relay = new Relay({ ...graphState, clocks, gateways, mayHold: () => this.#numSuspensions === 0 });
     const parts = { ...graphState, relay, gateways, clock: clocks.work, randomBytes };
     return { ...parts, payers: once(() => new Payers(parts)), signal: this.#ending.signal };
   }

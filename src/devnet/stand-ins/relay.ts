@@ -16,7 +16,8 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { readOnion, type NextHop } from '../../lightning/payments/switch/onion-reader.ts';
 import { choose, graphChoices, namedEdge, type GraphState } from './forwarding.ts';
-import { onionKey, type Add, type FromGateway, type Incoming, type ToGateway } from './messages.ts';
+import type { Gateways } from './gateways.ts';
+import { onionKey, type Add, type FromGateway, type Incoming } from './messages.ts';
 import { judgePart } from './payee.ts';
 import { credit, type Htlc, type NetworkState, type Phase, type Receipt, type Source } from './state.ts';
 
@@ -24,8 +25,7 @@ export interface RelayParts extends GraphState {
   readonly state: NetworkState;
   /** A mesh in one process lets the timers of `work` pass at once, and those of `waiting` in real time. */
   readonly clocks: { readonly work: Clock; readonly waiting: Clock };
-  /** Returns false if the node has no gateway that is up. */
-  readonly tellGateway: (node: number, message: ToGateway) => boolean;
+  readonly gateways: Gateways;
   readonly mayHold: () => boolean;
 }
 
@@ -131,11 +131,9 @@ export class Relay {
   }
 
   #arrived(htlc: Htlc): void {
-    const { conditions, mayHold } = this.#parts;
     htlc.receivedAtMs = this.#now();
-    const heldMs =
-      mayHold() && !this.#isExpiring(htlc) ? conditions.heldMs(htlc.node, edgeOf(htlc), htlc.serial) : undefined;
-    if (heldMs === undefined) this.#process(htlc);
+    const heldMs = this.#parts.conditions.heldMs(htlc.node, edgeOf(htlc), htlc.serial);
+    if (heldMs === undefined || !this.#parts.mayHold() || this.#isExpiring(htlc)) this.#process(htlc);
     else this.#enter(htlc, { name: 'held', untilMs: this.#now() + heldMs });
   }
 
@@ -168,21 +166,20 @@ export class Relay {
     htlc.introducedOnionHash = onion.introducedOnionHash;
     if (instruction.type === 'fail') return this.#fail(htlc, instruction.failure);
     if (instruction.type === 'receive') return this.#receive(htlc, instruction.payload);
-    const { amountMsat, cltvExpiry } = htlc;
-    const edge = edgeOf(htlc);
+    const [{ amountMsat, cltvExpiry }, edge] = [htlc, edgeOf(htlc)];
     const inboundFee = edge === undefined ? undefined : keyed.policy(edge ^ 1)?.inboundFee;
     this.#forward(htlc, instruction.next, { amountMsat, cltvExpiry, inboundFee });
   }
 
   #forward(htlc: Htlc, next: NextHop, incoming: Incoming | undefined): void {
-    const { keyed, balances, state, tellGateway } = this.#parts;
+    const { keyed, balances, state, gateways } = this.#parts;
     const { node, paymentHash, serial: upstream } = htlc;
     const { amountMsat, cltvExpiry, onion, pathKey } = next;
     const named = namedEdge(keyed, node, next.to);
     if (named === undefined) {
       this.#enter(htlc, { name: 'forwarded', outgoingMsat: amountMsat, exit: onionKey(onion) });
       const offer = { type: 'offer', paymentHash, next, ...(incoming && { incoming }) } as const;
-      return tellGateway(node, offer) ? undefined : this.#fail(htlc, { type: 'unknown_next_peer' });
+      return gateways.tell(node, offer) ? undefined : this.#fail(htlc, { type: 'unknown_next_peer' });
     }
     const edge = incoming
       ? choose({ incoming, next, blockHeight: state.blockHeight }, graphChoices(this.#parts, named, next))
@@ -256,11 +253,11 @@ export class Relay {
   }
 
   #returned(htlc: Htlc, removal: HtlcRemoval): void {
-    const { state, balances, tellGateway } = this.#parts;
+    const { state, balances, gateways } = this.#parts;
     const { source } = htlc;
     if (source.type === 'gateway') {
       this.#enter(htlc, { name: 'removing', removal });
-      tellGateway(htlc.node, { type: 'remove', key: source.key, removal });
+      gateways.tell(htlc.node, { type: 'remove', key: source.key, removal });
       return;
     }
     delete state.htlcs[htlc.serial];

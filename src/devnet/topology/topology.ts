@@ -320,10 +320,7 @@ export function withoutGraph(topology: Topology): Topology {
   const id =
     channels.flatMap(({ from, to }) => [from, to]).find(isNodeId) ?? nodes.find((node) => node.standsFor)?.standsFor;
   if (id === undefined) return topology;
-  throw new TopologyError(
-    'invalid_topology',
-    `${id} can only be a node of a graph, and this mesh has none: give it a graph`,
-  );
+  throw new TopologyError('invalid_topology', `${id} is a node of a graph, but this mesh has none: give it a graph`);
 }
 
 /** Returns a topology, node or channel as plain JSON, with amounts as decimal strings. Its schema reads that again. */

@@ -62,8 +62,7 @@ const pay: ClusterVerb = {
 const set: ClusterVerb = {
   name: 'network-set',
   summary: 'Set the conditions of one stand-in, or of one channel in the graph',
-  description:
-    'The names are offline, latencyMs, heldShare and heldSeconds. A channel also has balanceOf with balanceMsat.',
+  description: 'The names are offline, latencyMs, heldShare, heldSeconds, and for a channel balanceOf and balanceMsat.',
   example: 'runnel cluster network-set ACINQ heldSeconds=10m',
   args: [
     new Argument('<target>', 'Id or alias of a stand-in, or a short channel id such as 800000x1x0'),
@@ -89,8 +88,7 @@ const release: ClusterVerb = {
 const traffic: ClusterVerb = {
   name: 'network-traffic',
   summary: 'Let stand-ins pay each other, also through your nodes',
-  description:
-    'Payers and payees are drawn in proportion to their capacity. This is a model of demand, and no forecast.',
+  description: 'Payers and payees are drawn by their capacity. This is a model of demand, and no forecast.',
   example: 'runnel cluster network-traffic 1000 --max 100000',
   args: [new Argument('<payments>', 'Number of payments; ten are in flight at a time')],
   options: [

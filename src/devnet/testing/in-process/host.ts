@@ -129,16 +129,10 @@ export class MeshHost {
       if (this.#names.includes(name))
         throw new MeshError('node_exists', `the mesh has ${name} already: choose another name`);
     }
-    for (const { name, standsFor } of nodes) {
-      const [left] = [...this.#removed].filter((each) => {
-        const before = this.#members.get(each)?.identity.settings.standsFor;
-        return each === name ? before !== standsFor : before !== undefined && before === standsFor;
-      });
-      if (left !== undefined)
-        throw new MeshError(
-          'node_exists',
-          `${left} was removed, and can come back only under its name and with its key`,
-        );
+    for (const left of this.#removed) {
+      const key = this.#members.get(left)?.identity.settings.standsFor;
+      if (nodes.some(({ name, standsFor }) => (name === left ? standsFor !== key : key && standsFor === key)))
+        throw new MeshError('node_exists', `${left} was removed, and can come back only with its name and its key`);
     }
     const identities = nodes.map((settings) => ({ settings, words: wordsOf(settings.name) }));
     await this.#enrol(identities);

@@ -13,7 +13,7 @@ type Channel = Output<'channels'>['channels'][number];
 
 const POLL_MS = 100;
 /** A forced close needs the expiry of its HTLCs, a delay of 144 blocks, and 100 more. */
-const MAX_BLOCKS = 1_000;
+const MAX_BLOCKS = 2_500;
 /** So many blocks are mined at once while nothing but a closed channel waits. Its node sweeps between them. */
 const STRIDE = 12;
 /** A node enables a channel only after a delay, and the others hear of it later still. */

@@ -70,8 +70,8 @@ const FEERATE_PER_KW = 1_000;
 const PATIENCE_MS = 30 * 60_000;
 /** `settle` gives up after this many rounds, each with at most one block. */
 const MAX_ROUNDS = 60;
-/** The delay of a forced close is up to 2,016 blocks. */
-const MAX_ROUNDS_OF_CLOSES = 300;
+/** The HTLCs of a force close can expire over 2,016 blocks, and each then waits for the channel's delay. */
+const MAX_ROUNDS_OF_CLOSES = 2_500;
 /** A run that needs more timers than this goes in circles. */
 const MAX_TIMERS = 100_000;
 

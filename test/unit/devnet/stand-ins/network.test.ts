@@ -1,9 +1,11 @@
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import { readGraph } from '../../../../src/devnet/stand-ins/files/read-graph.ts';
+import { KeyedGraph } from '../../../../src/devnet/stand-ins/keyed-graph.ts';
 import { startMesh, type MeshOptions } from '../../../../src/devnet/testing/testing.ts';
 import { CALM, described, fileWith, TOWN, type Link } from '../../../harness/graph/described.ts';
 import { nodeNamed } from '../../../harness/graph/graph.ts';
-import { meshFor } from '../../../harness/mesh/test-meshes.ts';
+import { hostedMesh, meshFor, PAIR } from '../../../harness/mesh/test-meshes.ts';
 
 const lnService = createRequire(import.meta.url)('ln-service');
 const { authenticatedLndGrpc, getNetworkGraph, getRouteToDestination, pay: lndPay, payViaRoutes } = lnService;
@@ -75,6 +77,40 @@ describe('a stand-in', () => {
     expect(await failureWith((hops) => (hops[0]!.timeout -= 1))).toBe('IncorrectCltvExpiry');
     expect(await failureWith((hops) => (hops[2]!.channel = '800004x1x1'))).toBe('UnknownNextPeer');
     await isSound();
+  });
+
+  it('charges its inbound fee, and takes another channel to the same peer', async () => {
+    const inbound = { inbound_fee_base_msat: 500 };
+    const { network, pay, isSound } = await town({}, [
+      ['hub', 'cheap', {}, inbound],
+      ['cheap', 'shop'],
+      ['cheap', 'shop'],
+    ]);
+    for (const id of [CHEAP_SHOP, '800002x1x1']) {
+      network.channel(id).setBalance('cheap', 0n);
+      expect(await pay()).toMatchObject({ feeMsat: 22_501n, attempts: [{ status: 'succeeded' }] });
+      network.channel(id).setBalance('cheap', 500_000_000n);
+    }
+    await isSound();
+  });
+
+  it('refuses an invoice that is paid or has expired, and pays none while it is offline', async () => {
+    const { mesh, alice, network } = await town();
+    const [shop, far] = [network.node('shop'), network.node('far')];
+    const [paid, old] = [
+      await shop.invoice({ amountMsat: 1_000n }),
+      await shop.invoice({ amountMsat: 1_000n, expirySeconds: 20 }),
+    ];
+    expect((await far.pay({ invoice: paid.invoice })).status).toBe('succeeded');
+    expect(codesOf(await alice.pay({ invoice: paid.invoice }))).toEqual(['incorrect_or_unknown_payment_details']);
+    shop.set({ heldSeconds: 30 });
+    const late = alice.pay({ invoice: old.invoice });
+    await mesh.wait(40_000);
+    expect(codesOf(await late)).toEqual(['incorrect_or_unknown_payment_details']);
+    far.set({ offline: true });
+    await expect(far.pay({ invoice: paid.invoice })).rejects.toThrow('stand-in far is offline');
+    expect(() => network.node('hub').set({ offline: true })).toThrow('as long as its gateway runs');
+    expect(() => network.channel(CHEAP_SHOP).setBalance('shop', 1_000_000_001n)).toThrow('balanceMsat');
   });
 
   it('collects the parts of a payment, and takes keysend', async () => {
@@ -213,6 +249,23 @@ describe('a mesh with a graph', () => {
     const exported = await fetch(`${alice.url}/v1/graph`, { headers: { authorization: `Bearer ${alice.token}` } });
     const { network } = await meshFor({ graph: fileWith(await exported.text()), nodes: ['bob'] });
     expect(network.node('shop').capacitySat).toBe(3_000_000n);
+  });
+
+  it('keeps its given graph out of gossip and off the disk', async () => {
+    const { mesh, host } = await hostedMesh('given', { channels: PAIR });
+    const keyed = new KeyedGraph('1');
+    await readGraph(fileWith(described(TOWN)), keyed);
+    const numKnown = async () => Promise.all(mesh.nodes.map(async (node) => (await node.graph()).channels.length));
+    const { options } = host.simulated('alice');
+    host.simulated('alice').options = { ...options, givenGraph: keyed.image() };
+    await mesh.restart('alice');
+    await mesh.restart('bob');
+    await mesh.wait(120_000);
+    expect(await numKnown()).toEqual([1 + TOWN.length, 1]);
+    await mesh.shutDown('alice');
+    host.simulated('alice').options = options;
+    await mesh.settle();
+    expect([await numKnown(), await mesh.faults()]).toEqual([[1, 1], []]);
   });
 
   it('says what is wrong with its options', async () => {
