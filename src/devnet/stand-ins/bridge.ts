@@ -96,7 +96,7 @@ export class Bridge implements HtlcBridge {
     }
   }
 
-  /** The gateway itself forwards between its real channels, and takes keysend payments and those of its own invoices. */
+  /** The gateway itself forwards between its real channels, and takes the payments of its own invoices. */
   #isForNetwork(location: HtlcLocation, htlc: HtlcDetails): boolean {
     const { payments, options } = this.#node;
     const { forwardOf, held, invoices } = payments.inTurnApi;
@@ -106,8 +106,7 @@ export class Bridge implements HtlcBridge {
       if (instruction.type === 'fail') return false;
       if (instruction.type === 'forward')
         return !outgoingChannel(payments.directory, instruction.next).channel && !held.wants(instruction.next);
-      const { keysendPreimage, amp } = instruction.payload;
-      return keysendPreimage === undefined && amp === undefined && invoices.get(htlc.paymentHash) === undefined;
+      return instruction.payload.amp === undefined && invoices.get(htlc.paymentHash) === undefined;
     } catch (error) {
       if (!(error instanceof OnionError)) throw error;
       return false;

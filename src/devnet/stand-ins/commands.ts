@@ -132,7 +132,7 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
     async traffic(input) {
       const [demand, { run }] = [read(demandSchema, input), network];
       host.tell(`stand-ins make ${demand.payments} payments`);
-      return network.withoutHolds(() => host.complete(within(run, runDemand(run, demand))));
+      return network.withoutHolds(async () => host.complete(within(run, runDemand(run, demand))));
     },
   };
 }
@@ -162,6 +162,7 @@ export function withNetwork(mesh: TestMesh, network: StandInNetwork, commands: T
   const { settle } = mesh;
   const isBusy = (): boolean => network.run.relay.htlcs.some(({ phase }) => 'untilMs' in phase);
   const settleAll = async (): Promise<void> => {
+    network.run.relay.release();
     for (let waitedMs = 0; isBusy() && waitedMs < MAX_SETTLING_MS; waitedMs += SETTLING_STEP_MS)
       await mesh.wait(SETTLING_STEP_MS);
     await settle();

@@ -51,6 +51,7 @@ function networkOf(host: MeshHost, { keyed, model }: NetworkPlan): StandInNetwor
   let secrets = host.simulation.random.fork('stand-ins');
   const network = new StandInNetwork(keyed, model, {
     clocks: { work: clockFor('forWork'), waiting: clockFor('forWaiting') },
+    chainHeight: () => host.simulation.chain.height,
     randomBytes: (size) => secrets.bytes(size),
     hasGateway: (id) => host.gatewayFor(id) !== undefined,
   });
@@ -73,7 +74,7 @@ function hosted(network: StandInNetwork, { keyed, withGateways }: NetworkPlan): 
     }));
   return {
     withGateways,
-    books: { receipts, bridgedMsat: (nodeId) => network.bridgedMsat(nodeId), faults: () => network.faults() },
+    accounts: { receipts, bridgedMsat: (nodeId) => network.bridgedMsat(nodeId), faults: () => network.faults() },
     nodeKeyOf: ({ standsFor }) => (standsFor === undefined ? undefined : keyed.secretKey(standsFor)),
     optionsOf: ({ standsFor }, node) =>
       standsFor === undefined

@@ -16,7 +16,7 @@ import type { SavedNetwork } from './saved.ts';
 import { credit, emptyState, type NetworkState } from './state.ts';
 
 /** The network needs these from its mesh. */
-export interface Surroundings extends Pick<RelayParts, 'clocks'> {
+export interface Surroundings extends Pick<RelayParts, 'clocks' | 'chainHeight'> {
   readonly randomBytes: RandomBytes;
   /** Whether the mesh has a gateway for the node with this id in the file. */
   hasGateway(fileId: NodeId): boolean;
@@ -72,15 +72,10 @@ export class StandInNetwork {
     this.#run = this.#begin(decodeJson(state) as NetworkState);
   }
 
-  /** Ends the holds that are under way, and begins none while `work` runs. */
-  async withoutHolds<Result>(work: () => Promise<Result>): Promise<Result> {
-    this.run.relay.release();
+  /** No new hold begins while `work` runs. */
+  withoutHolds<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#numSuspensions += 1;
-    try {
-      return await work();
-    } finally {
-      this.#numSuspensions -= 1;
-    }
+    return work().finally(() => (this.#numSuspensions -= 1));
   }
 
   /** Returns what a node's real channels have gained by the HTLCs of its stand-in. That is 0 except for a gateway. */
@@ -91,8 +86,7 @@ export class StandInNetwork {
   /** Checks that each channel holds its capacity, and that each stand-in has what its payments and fees explain. */
   faults(): string[] {
     const { keyed, balances, state, relay } = this.#run;
-    const { length } = relay.htlcs;
-    if (length > 0) return [`the stand-ins have ${length} HTLCs in flight`];
+    if (relay.htlcs.length > 0) return [`the stand-ins have ${relay.htlcs.length} HTLCs in flight`];
     const faults: string[] = [];
     const heldMsat = { ...state.bridgedMsat };
     for (const [key, movedMsat] of Object.entries(state.movedMsat)) {
@@ -104,20 +98,20 @@ export class StandInNetwork {
     }
     for (const node of Object.keys({ ...heldMsat, ...state.gainedMsat }).map(Number)) {
       const offMsat = (heldMsat[node] ?? 0n) - (state.gainedMsat[node] ?? 0n);
-      if (offMsat !== 0n)
-        faults.push(`stand-in ${keyed.fileId(node)} has ${offMsat} msat more than its payments explain`);
+      if (offMsat !== 0n) faults.push(`the balance of stand-in ${keyed.fileId(node)} is off by ${offMsat} msat`);
     }
     return faults;
   }
 
   #begin(state: NetworkState): Run {
     const { keyed, model, gateways } = this;
-    const { clocks, randomBytes, hasGateway } = this.surroundings;
+    const { clocks, chainHeight, randomBytes, hasGateway } = this.surroundings;
     const isGatewayDown = (node: number): boolean | undefined =>
       hasGateway(keyed.fileId(node)) ? !gateways.isReady(node) : undefined;
     const balances = new HiddenBalances(keyed.graph, keyed.seed, model.balances, state.movedMsat);
     const graphState = { keyed, state, balances, conditions: networkConditions(keyed, model, state, isGatewayDown) };
-    const relay = new Relay({ ...graphState, clocks, gateways, mayHold: () => this.#numSuspensions === 0 });
+    const mayHold = (): boolean => this.#numSuspensions === 0;
+    const relay = new Relay({ ...graphState, clocks, chainHeight, gateways, mayHold });
     const parts = { ...graphState, relay, gateways, clock: clocks.work, randomBytes };
     return { ...parts, payers: once(() => new Payers(parts)), signal: this.#ending.signal };
   }

@@ -26,6 +26,8 @@ export interface RelayParts extends GraphState {
   /** A mesh in one process lets the timers of `work` pass at once, and those of `waiting` in real time. */
   readonly clocks: { readonly work: Clock; readonly waiting: Clock };
   readonly gateways: Gateways;
+  /** Without it, the stand-ins learn of blocks only from gateways that run. */
+  readonly chainHeight?: (() => number) | undefined;
   readonly mayHold: () => boolean;
 }
 
@@ -126,7 +128,8 @@ export class Relay {
     this.#waiting.cancel(timer);
     if (phase.name === 'arriving') this.#work.at(timer, phase.untilMs, () => this.#arrived(htlc));
     if (phase.name === 'held') this.#waiting.at(timer, phase.untilMs, () => this.#process(htlc));
-    if (phase.name === 'accepted') this.#work.at(timer, phase.untilMs, () => this.#fail(htlc, { type: 'mpp_timeout' }));
+    if (phase.name === 'accepted')
+      this.#waiting.at(timer, phase.untilMs, () => this.#fail(htlc, { type: 'mpp_timeout' }));
     if (phase.name === 'returning') this.#work.at(timer, phase.untilMs, () => this.#returned(htlc, phase.removal));
   }
 
@@ -149,9 +152,9 @@ export class Relay {
   }
 
   #process(htlc: Htlc): void {
-    const { keyed } = this.#parts;
-    const secretKey = keyed.secretKey(htlc.node);
-    const nodeId = bytesOf(keyed.graph.nodeId(htlc.node));
+    const { keyed, state, chainHeight } = this.#parts;
+    const [secretKey, nodeId] = [keyed.secretKey(htlc.node), bytesOf(keyed.graph.nodeId(htlc.node))];
+    state.blockHeight = chainHeight?.() ?? state.blockHeight;
     let onion: ReturnType<typeof readOnion>;
     try {
       const details = { ...htlc, direction: 'received', id: 0n } as const;

@@ -70,7 +70,8 @@ export class Surroundings {
     const { peers, gossip } = this.#options;
     if (peers.isUp(nodeId)) return sendersOf(peers.features(nodeId));
     const timestamp = gossip.nodeTimestamp(nodeId);
-    if (timestamp === undefined) return undefined;
+    // A node of a given graph has the time 0, and no announcement.
+    if (timestamp === undefined || timestamp === 0) return undefined;
     const known = this.#announced.get(nodeId);
     if (known?.timestamp === timestamp) return known.senders;
     const features = knownNode(gossip, nodeId)?.message.features ?? new Uint8Array();

@@ -6,7 +6,7 @@ import type { TopologyNode } from '../../topology/topology.ts';
 import { withLndAccess } from '../lnd-access.ts';
 import { MeshError } from '../mesh-error.ts';
 import type { MeshImage } from '../mesh-image.ts';
-import type { OutsideBooks } from '../simulated/invariants/outside.ts';
+import type { OutsideAccounts } from '../simulated/invariants/outside.ts';
 import { Mesh, type MeshOptions } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
 import { signerOfWords } from '../simulated/signers.ts';
@@ -30,7 +30,7 @@ export interface HostOptions {
 }
 
 export interface HostedStandIns extends Required<Pick<Site, 'withGateways'>> {
-  readonly books: OutsideBooks;
+  readonly accounts: OutsideAccounts;
   /** Returns the key of a gateway, and undefined for any other node. */
   nodeKeyOf(settings: TopologyNode): Uint8Array | undefined;
   optionsOf(settings: TopologyNode, node: MeshNode): MeshNode['options'];

@@ -102,7 +102,7 @@ function inProcessMesh(host: MeshHost): TestMesh {
       await host.quiet();
       await waitForEnabling(host);
     },
-    faults: async () => faultsOf(host.simulation, host.standIns?.books),
+    faults: async () => faultsOf(host.simulation, host.standIns?.accounts),
     story: () => host.story(),
     stop: () => host.stop(),
   };

@@ -2,14 +2,14 @@
 import { channelFaults, pairUp } from './invariants/channels.ts';
 import { circleFaults } from './invariants/circles.ts';
 import { moneyFaults } from './invariants/money.ts';
-import { NO_OUTSIDE, type OutsideBooks } from './invariants/outside.ts';
+import { NO_OUTSIDE, type OutsideAccounts } from './invariants/outside.ts';
 import { paymentFaults } from './invariants/payments.ts';
 import type { Mesh } from './mesh.ts';
 
 export { journalFaults, journalHashes } from './invariants/journals.ts';
 
 /** Returns what is wrong with a mesh, one line for each fault. */
-export function faultsOf(mesh: Mesh, outside: OutsideBooks = NO_OUTSIDE): string[] {
+export function faultsOf(mesh: Mesh, outside: OutsideAccounts = NO_OUTSIDE): string[] {
   if (!mesh.isAtRest)
     return mesh.problems.length > 0
       ? [...mesh.problems]

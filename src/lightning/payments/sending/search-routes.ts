@@ -62,8 +62,12 @@ export function searchRoutes(
   const { search } = payment;
   const { data } = payment.actor;
   try {
-    const request = requestAt(requestForRest(search.request, data), directory.blockHeight());
+    const rest = requestAt(requestForRest(search.request, data), directory.blockHeight());
     const maxParts = Math.max(1, search.maxParts - outstanding(data).length);
+    // Those reports may be false, so such a node is still tried if no route avoids it.
+    const nodes = offlineNodes(data).filter((id) => id !== rest.payee);
+    const around = nodes.length === 0 ? undefined : without(rest, { nodes });
+    const request = around !== undefined && router.findParts(around, maxParts).found ? around : rest;
     const plain = router.findParts(request, maxParts);
     if (!plain.found) {
       const isLoading = isGraphLoading?.() === true && mayBeInGraph(plain);
@@ -173,17 +177,17 @@ const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   routes: parts.map(({ route }) => route),
 });
 
-/** A node counts as offline once this many of its peers have said so. A hub has hundreds that would all say the same. */
-const OFFLINE_REPORTS = 4;
-
-/** Returns a route request for the amount that is not in flight. It avoids the forwarding nodes that are offline. */
+/** Returns a route request for the unsent amount, which is the payment's amount minus the parts in flight. */
 export function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest {
-  const hops = retryOf(data)?.offlineHops.filter(([, to]) => to !== request.payee) ?? [];
-  const numReports = (id: string): number => new Set(hops.flatMap(([from, to]) => (to === id ? from : []))).size;
-  const nodes = [...new Set(hops.map(([, to]) => to))].filter((id) => numReports(id) >= OFFLINE_REPORTS);
   const routes = outstanding(data).map(({ route }) => route);
-  const whole = { ...request, amountMsat: data.amountMsat };
-  return requestBeside(nodes.length === 0 ? whole : without(whole, { nodes }), routes);
+  return requestBeside({ ...request, amountMsat: data.amountMsat }, routes);
+}
+
+/** Returns the nodes that four different peers have reported as offline. A hub has hundreds that would say the same. */
+function offlineNodes(data: PaymentData): string[] {
+  const hops = retryOf(data)?.offlineHops ?? [];
+  const numReports = (id: string): number => new Set(hops.flatMap(([from, to]) => (to === id ? from : []))).size;
+  return [...new Set(hops.map(([, to]) => to))].filter((id) => numReports(id) >= 4);
 }
 
 /**

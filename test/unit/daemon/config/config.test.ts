@@ -209,6 +209,11 @@ describe('the configuration', () => {
     expect(config.lightning).toMatchObject({ listen: ['[::]:9735'], announce: ['ln.example:9735'] });
   });
 
+  it('takes a given graph on regtest only', () => {
+    const flags = { network: 'signet', given_graph_file: '/graph' };
+    expect(() => loadConfig({ dataDir, flags })).toThrow('a made-up graph is for regtest only');
+  });
+
   it("takes bitcoind's default port from the network", () => {
     expect(loadConfig({ dataDir, flags: { network: 'signet' } }).config.chain.rpcUrl).toBe('http://127.0.0.1:38332');
   });

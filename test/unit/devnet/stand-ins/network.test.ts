@@ -278,17 +278,16 @@ describe('a mesh with a graph', () => {
 });
 
 describe('a payer', () => {
-  it('gives up on an offline hub after four of its peers have reported it', async () => {
+  it('avoids an offline hub after four of its peers have reported it', async () => {
     const peers = Array.from({ length: 12 }, (_, index) => `peer${index}`);
     const links = peers.flatMap((peer): Link[] => [
       ['hub', peer],
       [peer, 'lsp'],
     ]);
-    const { network, pay } = await town({}, [...links, ['lsp', 'shop']]);
+    const { network, pay } = await town({}, [...links, ['lsp', 'shop'], ['hub', 'shop', { fee_base_msat: '9000' }]]);
     network.node('lsp').set({ offline: true });
     const payment = await pay('shop', 1_000_000n);
-    expect(codesOf(payment)).toEqual(Array(4).fill('channel_disabled'));
-    expect(payment.failure?.message).toContain('lsp');
+    expect(codesOf(payment)).toEqual([...Array(4).fill('channel_disabled'), 'succeeded']);
     // A payee has only its own channels, so each of them is worth an attempt.
     expect((await pay('lsp', 1_000_000n)).attempts).toHaveLength(12);
   });

@@ -26,9 +26,9 @@ import {
   type MeshChannel,
 } from './channels.ts';
 import { Ledger, takerOf, type Coin, type Transfer } from './ledger.ts';
-import { NO_OUTSIDE, type OutsideBooks } from './outside.ts';
+import { NO_OUTSIDE, type OutsideAccounts } from './outside.ts';
 
-export function moneyFaults(mesh: Mesh, channels: Channels, outside: OutsideBooks = NO_OUTSIDE): string[] {
+export function moneyFaults(mesh: Mesh, channels: Channels, outside: OutsideAccounts = NO_OUTSIDE): string[] {
   const ledger = new Ledger(mesh);
   const { coins } = ledger;
   const ends = allEnds(channels);

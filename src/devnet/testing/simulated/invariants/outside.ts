@@ -10,7 +10,7 @@ export interface OutsideReceipt {
   readonly isFromStandIn?: boolean | undefined;
 }
 
-export interface OutsideBooks {
+export interface OutsideAccounts {
   /** Lists the payments that have succeeded over stand-ins. */
   receipts(): OutsideReceipt[];
   /** Returns what a gateway's channels have gained by HTLCs that it passed to and from the stand-ins. */
@@ -18,4 +18,4 @@ export interface OutsideBooks {
   faults(): string[];
 }
 
-export const NO_OUTSIDE: OutsideBooks = { receipts: () => [], bridgedMsat: () => 0n, faults: () => [] };
+export const NO_OUTSIDE: OutsideAccounts = { receipts: () => [], bridgedMsat: () => 0n, faults: () => [] };

@@ -7,7 +7,7 @@ import type { PaymentRecord } from '../../../../lightning/payments/records.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { ALL, allEnds, trimmedHtlcs, type Channels } from './channels.ts';
-import { NO_OUTSIDE, type OutsideBooks } from './outside.ts';
+import { NO_OUTSIDE, type OutsideAccounts } from './outside.ts';
 
 export interface MeshPayment {
   readonly payer: MeshNode;
@@ -21,7 +21,7 @@ export function paymentsOf(mesh: Mesh): MeshPayment[] {
 }
 
 /** Payer and payee tell the same of each payment, and nothing is left of it. */
-export function paymentFaults(mesh: Mesh, channels: Channels, outside: OutsideBooks = NO_OUTSIDE): string[] {
+export function paymentFaults(mesh: Mesh, channels: Channels, outside: OutsideAccounts = NO_OUTSIDE): string[] {
   const receipts = outside.receipts();
   const invoices = [
     ...mesh.nodes.flatMap((payee) =>
