@@ -64,6 +64,8 @@ describeInBrowser('a cluster with a graph', () => {
     expect(await balances()).toEqual(before);
     const { invoice } = JSON.parse(await runnel('invoice 700 --json'));
     expect(await runnel(`cluster network-pay far ${invoice}`)).toMatch(/^Paid 700 sat for a fee of/);
+    await expect(runnel(`cluster network-pay far ${invoice}`)).rejects.toThrow('failed after 1 attempt');
+    await runnel('cluster network-set far heldSeconds=');
     expect(await runnel('cluster network-traffic 5 --max 1000')).toMatch(/\n5 payments arrived, 0 failed/);
     const last = await balances();
     await first.stop();

@@ -114,7 +114,6 @@ The other nodes of the graph are stand-ins:
   ${name} cluster network                         # lists the largest, and the HTLCs that they hold
   ${name} cluster network-invoice <node> 200000   # then: ${name} pay <the invoice>
   ${name} cluster network-pay <node> <invoice>
-  ${name} cluster network-traffic 500             # then: ${name} forwards
 `;
 }
 

@@ -126,7 +126,7 @@ export class Bridge implements HtlcBridge {
       update: () => (channel ? directory.channelUpdate(channel.channelIndex, shortChannelId) : NO_UPDATE),
     };
     const chosen = incoming
-      ? choose({ incoming, next, blockHeight: directory.blockHeight() }, choices)
+      ? choose(incoming, next, directory.blockHeight(), choices)
       : (channel?.channelIndex ?? channelFailure(NO_UPDATE));
     const { amountMsat, cltvExpiry, onion: onionRoutingPacket, pathKey } = next;
     const key = onionKey(onionRoutingPacket);

@@ -68,12 +68,12 @@ export class ClusterStandIns {
     this.network.restore(savedNetworkSchema.parse(JSON.parse(readFileSync(this.#statePath, 'utf8'))));
   }
 
-  commands(tell: (line: string) => void = () => {}): TestNetwork {
-    return networkCommands(this.network, { complete: (work) => work, tell });
+  commands(): TestNetwork {
+    return networkCommands(this.network);
   }
 
-  extend(mesh: TestMesh, tell: (line: string) => void): TestMesh {
-    return withNetwork(mesh, this.network, this.commands(tell));
+  extend(mesh: TestMesh): TestMesh {
+    return withNetwork(mesh, this.network, this.commands());
   }
 
   #write(): void {

@@ -18,11 +18,8 @@ import { issueInvoice } from './payee.ts';
 import { credit } from './state.ts';
 import type { GraphChannel, StandIn, StandInPayment, TestNetwork } from './test-network.ts';
 
-export interface NetworkHost {
-  /** Lets the mesh run until the work is done, and until it is quiet if it can tell. */
-  complete<Result>(work: Promise<Result>): Promise<Result>;
-  tell(line: string): void;
-}
+/** Lets the mesh run until the work is done, and until it is quiet if it can tell. */
+type Complete = <Result>(work: Promise<Result>) => Promise<Result>;
 
 const invoiceSchema = fields('an invoice', {
   amountMsat: someMsat,
@@ -42,7 +39,7 @@ function read<Schema extends z.ZodType>(schema: Schema, input: unknown): z.outpu
 }
 
 /** The methods throw `ApiError`. */
-export function networkCommands(network: StandInNetwork, host: NetworkHost): TestNetwork {
+export function networkCommands(network: StandInNetwork, complete: Complete = (work) => work): TestNetwork {
   const { keyed } = network;
   const nameOf = (node: number): string => `stand-in ${keyed.name(node)}`;
 
@@ -67,9 +64,8 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
         const hint = 'choose another payer, set { offline: false }, or restart its gateway';
         throw new ApiError('unavailable', 'node_down', `${nameOf(node)} is offline`, { hint });
       }
-      host.tell(`${nameOf(node)} pays an invoice`);
       const paying = asApiError(() => run.payers().pay(node, request));
-      return paymentOf(await host.complete(within(run, paying)));
+      return paymentOf(await complete(within(run, paying)));
     },
     set(conditions) {
       const given = read(conditionsSchema, conditions);
@@ -125,14 +121,13 @@ export function networkCommands(network: StandInNetwork, host: NetworkHost): Tes
       return relay.htlcs.flatMap(({ phase, paymentHash, node, amountMsat }) => {
         if (phase.name !== 'held') return [];
         const secondsLeft = Math.ceil((phase.untilMs - clock.now()) / 1_000);
-        return { paymentHash: hexOf(paymentHash), nodeId: keyed.graph.nodeId(node), amountMsat, secondsLeft };
+        return { paymentHash: hexOf(paymentHash), node: standIn(node), amountMsat, secondsLeft };
       });
     },
-    release: async () => host.complete(Promise.resolve(network.run.relay.release())),
+    release: async () => complete(Promise.resolve(network.run.relay.release())),
     async traffic(input) {
       const [demand, { run }] = [read(demandSchema, input), network];
-      host.tell(`stand-ins make ${demand.payments} payments`);
-      return network.withoutHolds(async () => host.complete(within(run, runDemand(run, demand))));
+      return network.withoutHolds(async () => complete(within(run, runDemand(run, demand))));
     },
   };
 }

@@ -16,12 +16,6 @@ import type { Incoming } from './messages.ts';
 
 export const CHAIN_HASH = bytesOf(CHAIN_HASHES.regtest);
 
-export interface Forward {
-  readonly incoming: Incoming;
-  readonly next: NextHop;
-  readonly blockHeight: number;
-}
-
 /** The channels to the next node. One whose balance is too low is not `isUsable`. */
 export interface Choices {
   readonly named: Candidate | undefined;
@@ -31,7 +25,12 @@ export interface Choices {
 }
 
 /** Returns the `channelIndex` of the channel that takes the HTLC, or the failure (BOLT 4, "Non-strict Forwarding"). */
-export function choose({ incoming, next, blockHeight }: Forward, choices: Choices): number | FailureMessage {
+export function choose(
+  incoming: Incoming,
+  next: NextHop,
+  blockHeight: number,
+  choices: Choices,
+): number | FailureMessage {
   if (choices.named === undefined) return { type: 'unknown_next_peer' };
   const { inboundFee } = incoming;
   const discounted = (channel: Candidate): Candidate => ({ ...channel, inboundFees: inboundFee && [inboundFee] });

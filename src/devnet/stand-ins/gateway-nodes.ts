@@ -54,6 +54,9 @@ export function withGateways(keyed: KeyedGraph, topology: Topology): Topology {
       refuse(`expected one of your own nodes at one end of each channel, got ${from} and ${to} of the graph`);
     return { ...channel, from, to, policies };
   });
+  const isApart = channels.length > 0 && nodes.every(({ standsFor }) => standsFor === undefined);
+  const alias = isApart ? nodes.find(({ name }) => keyed.nodesNamed(name).length > 0)?.name : undefined;
+  if (alias) refuse(`no channel leads into the graph: if ${alias} means one of its nodes, give that node's id instead`);
   if (nodes.length > MAX_NODES) refuse(`expected at most ${MAX_NODES} nodes with their gateways, got ${nodes.length}`);
   return { nodes, channels };
 }

@@ -23,18 +23,10 @@ export async function startWithStandIns(
   const standIns = (host: MeshHost): HostedStandIns => hosted((made = networkOf(host, plan)), plan);
   const { mesh, host } = await startInProcess(origin, { ...options, standIns });
   const network = made as StandInNetwork;
-  const commands = networkCommands(network, {
-    async complete(work) {
-      const { pace } = host;
-      const endWaiting = pace.beginWaiting();
-      try {
-        return await work;
-      } finally {
-        await pace.quiet();
-        endWaiting();
-      }
-    },
-    tell: (line) => host.simulation.trace(() => line),
+  const commands = networkCommands(network, async (work) => {
+    const { pace } = host;
+    const endWaiting = pace.beginWaiting();
+    return work.finally(() => pace.quiet().finally(endWaiting));
   });
   return withNetwork(mesh, network, commands);
 }

@@ -142,21 +142,24 @@ export class KeyedGraph {
     return c === undefined ? undefined : [2 * c, 2 * c + 1].find((edge) => this.source(edge) === node);
   }
 
-  /** Finds a node by its id in the file, its id in the mesh, or its alias. Throws `ApiError`. */
+  /** Returns the nodes with this alias, or else those of which one id begins with these eight or more digits. */
+  nodesNamed(word: string): number[] {
+    const [nodes, digits] = [[...this.#fileIds.keys()], /^(?:hub-)?([0-9a-f]{8,})$/.exec(word)?.[1]];
+    const named = nodes.filter((node) => this.alias(node)?.toLowerCase() === word);
+    if (named.length > 0 || digits === undefined) return named;
+    return nodes.filter((node) => this.fileId(node).startsWith(digits) || this.graph.nodeId(node).startsWith(digits));
+  }
+
+  /** Finds a node by its id in the file or in the mesh, or as `nodesNamed` does. Throws `ApiError`. */
   findNode(ref: string): number {
-    const word = pastedWord(String(ref));
-    const found = this.#byFileId.get(word.toLowerCase()) ?? this.graph.nodeIndex(word.toLowerCase());
-    if (found !== undefined) return found;
-    const named = [...this.#fileIds.keys()].filter((node) => this.name(node).toLowerCase() === word.toLowerCase());
+    const word = pastedWord(String(ref)).toLowerCase();
+    const found = this.#byFileId.get(word) ?? this.graph.nodeIndex(word);
+    const named = found === undefined ? this.nodesNamed(word) : [found];
     if (named.length === 1) return named[0] as number;
     const ids = named.slice(0, 5).map((node) => this.fileId(node));
-    throw named.length === 0
-      ? new ApiError('notFound', 'node_unknown', `no node with a channel in the graph is ${abridged(word, 80)}`, {
-          hint: 'give the full id of a node in the graph, or its alias',
-        })
-      : new ApiError('invalid', 'node_ambiguous', `${named.length} nodes of the graph have the alias ${word}`, {
-          hint: `give an id, such as ${ids.join(', ')}`,
-        });
+    if (named.length > 1) throw new ApiError('invalid', 'node_ambiguous', `${word} is ambiguous: ${ids.join(', ')}`);
+    const hint = this.#aliases.size === 0 ? 'this graph has no aliases: give a node id' : 'give a node id or an alias';
+    throw new ApiError('notFound', 'node_unknown', `the graph has no node ${abridged(word, 80)}`, { hint });
   }
 
   /** Finds a channel by its id in the file or in the mesh, and returns its first edge. Throws `ApiError`. */

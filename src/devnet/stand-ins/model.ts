@@ -30,7 +30,7 @@ export type Model = z.output<typeof modelSchema>;
 export type ModelInput = z.input<typeof modelSchema>;
 
 /** The exact values for one node or channel. Those of a channel come before those of the node that it leads to. */
-export const conditionsSchema = fields('the conditions', {
+export const conditionsSchema = fields('a set of conditions', {
   offline: z.boolean({ error: 'expected true or false' }).optional(),
   latencyMs: latencyMs.optional(),
   heldShare: share.optional(),

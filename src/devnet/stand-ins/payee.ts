@@ -13,16 +13,14 @@ import { INVOICE_FEATURES, MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/p
 import type { Run } from './network.ts';
 import type { Htlc, NetworkState } from './state.ts';
 
-export interface InvoiceTerms {
-  readonly amountMsat?: Msat | undefined;
-  readonly description: string;
-  readonly expirySeconds: number;
-}
-
 export function issueInvoice(
   { keyed, state, randomBytes, clock }: Run,
   node: number,
-  { amountMsat, description, expirySeconds }: InvoiceTerms,
+  {
+    amountMsat,
+    description,
+    expirySeconds,
+  }: { amountMsat?: Msat | undefined; description: string; expirySeconds: number },
 ): { readonly invoice: string; readonly paymentHash: string } {
   const [preimage, paymentSecret, timestamp] = [randomBytes(32), randomBytes(32), Math.floor(clock.now() / 1_000)];
   const paymentHash = sha256(preimage);

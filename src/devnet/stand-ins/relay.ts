@@ -112,8 +112,8 @@ export class Relay {
 
   #add(node: number, source: Source, add: Add): Htlc {
     const { state } = this.#parts;
-    const serial = (state.numHtlcs += 1);
-    return (state.htlcs[serial] = { ...add, serial, node, source, phase: { name: 'arriving', untilMs: 0 } });
+    const [serial, phase] = [(state.numHtlcs += 1), { name: 'arriving', untilMs: 0 } as const];
+    return (state.htlcs[serial] = { ...add, serial, node, source, phase, receivedAtMs: this.#now() });
   }
 
   #arrive(node: number, source: Source, add: Add): void {
@@ -184,9 +184,7 @@ export class Relay {
       const offer = { type: 'offer', paymentHash, next, ...(incoming && { incoming }) } as const;
       return gateways.tell(node, offer) ? undefined : this.#fail(htlc, { type: 'unknown_next_peer' });
     }
-    const edge = incoming
-      ? choose({ incoming, next, blockHeight: state.blockHeight }, graphChoices(this.#parts, named, next))
-      : named;
+    const edge = incoming ? choose(incoming, next, state.blockHeight, graphChoices(this.#parts, named, next)) : named;
     if (typeof edge !== 'number') return this.#fail(htlc, edge);
     if (!balances.offer(edge, amountMsat)) return this.#fail(htlc, channelFailure(new Uint8Array()));
     this.#enter(htlc, { name: 'forwarded', outgoingMsat: amountMsat });
@@ -233,7 +231,12 @@ export class Relay {
   }
 
   #fulfill(htlc: Htlc, paymentPreimage: Uint8Array, downstream: Uint8Array | undefined): void {
-    const attribution = attribute(htlc.sharedSecret as Uint8Array, this.#heldMs(htlc), undefined, downstream);
+    const attribution = attribute(
+      htlc.sharedSecret as Uint8Array,
+      this.#now() - htlc.receivedAtMs,
+      undefined,
+      downstream,
+    );
     this.#answer(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
   }
 
@@ -243,7 +246,7 @@ export class Relay {
     if (sharedSecret === undefined) return this.#tellPayer(htlc, undefined);
     const told = sha256OfOnion === undefined ? cause : ({ type: 'invalid_onion_blinding', sha256OfOnion } as const);
     const [packet, downstream] = 'kind' in told ? [told.reason, told.attribution] : [signFailure(sharedSecret, told)];
-    const attribution = attribute(sharedSecret, this.#heldMs(htlc), packet, downstream);
+    const attribution = attribute(sharedSecret, this.#now() - htlc.receivedAtMs, packet, downstream);
     this.#answer(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
   }
 
@@ -288,10 +291,6 @@ export class Relay {
 
   #receiptOf({ paymentHash }: Htlc): Receipt {
     return (this.#parts.state.receipts[hexOf(paymentHash)] ??= { feesMsat: [] });
-  }
-
-  #heldMs({ receivedAtMs = 0 }: Htlc): number {
-    return this.#now() - receivedAtMs;
   }
 
   #latencyMs(htlc: Htlc): number {

@@ -40,7 +40,7 @@ export async function planNetwork({ graph, seed, model, earlier }: NetworkOrigin
   const saved = earlier?.saved === undefined ? undefined : checked(savedNetworkSchema, earlier.saved as SavedNetwork);
   if (graph === undefined) {
     if (saved !== undefined)
-      refuse(`${earlier?.path} has the stand-ins of a graph, but not the graph: give the same graph again`);
+      refuse(`${earlier?.path} has the stand-ins of a graph, but not the graph: give it again (--graph)`);
     return model === undefined ? undefined : refuse('a model describes the stand-ins of a graph: give a graph as well');
   }
   if (earlier !== undefined && saved === undefined)

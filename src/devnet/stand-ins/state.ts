@@ -30,7 +30,7 @@ export interface Htlc extends Add {
   readonly node: number;
   source: Source;
   phase: Phase;
-  receivedAtMs?: number;
+  receivedAtMs: number;
   /** Known once the onion is peeled. */
   sharedSecret?: Uint8Array;
   introducedOnionHash?: Uint8Array | undefined;

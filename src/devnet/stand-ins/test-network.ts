@@ -71,7 +71,7 @@ export interface GraphChannel {
 
 export interface HeldHtlc {
   readonly paymentHash: string;
-  readonly nodeId: string;
+  readonly node: StandIn;
   readonly amountMsat: bigint;
   /** The seconds until the stand-in lets it go on. */
   readonly secondsLeft: number;

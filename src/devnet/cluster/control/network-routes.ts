@@ -7,6 +7,7 @@ import type { ClusterControl } from './control.ts';
 import type { Routes } from './routes.ts';
 
 const NUM_LISTED = 20;
+const orUnset = z.unknown().transform((value) => (value === '' ? undefined : value));
 
 export function addNetworkRoutes({ get, answer }: Routes, control: ClusterControl, given?: TestNetwork): void {
   const network = (): TestNetwork => {
@@ -17,8 +18,10 @@ export function addNetworkRoutes({ get, answer }: Routes, control: ClusterContro
     });
   };
   const post = (path: string, act: (ref: string, input: never) => unknown): void =>
-    answer(`/cluster/network/${path}`, z.looseObject({ ref: z.string().default('') }), async ({ ref, ...input }) =>
-      asJson((await act(ref, input as never)) ?? {}),
+    answer(
+      `/cluster/network/${path}`,
+      z.object({ ref: z.string().default('') }).catchall(orUnset),
+      async ({ ref, ...input }) => asJson((await act(ref, input as never)) ?? {}),
     );
   get('/cluster/network', () =>
     asJson({ model: network().model, largest: network().nodes().slice(0, NUM_LISTED), held: network().held() }),
@@ -28,8 +31,10 @@ export function addNetworkRoutes({ get, answer }: Routes, control: ClusterContro
   post('nodes/:ref/set', (ref, conditions) => network().node(ref).set(conditions));
   post('channels/:ref/set', (ref, { balanceOf, balanceMsat, ...conditions }: Record<string, string>) => {
     const channel = network().channel(ref);
+    if ((balanceOf === undefined) !== (balanceMsat === undefined))
+      throw new ApiError('invalid', 'invalid_request', 'expected both balanceOf and balanceMsat, or neither');
     channel.set(conditions);
-    if ((balanceOf ?? balanceMsat) !== undefined) channel.setBalance(balanceOf ?? channel.nodes[0], balanceMsat ?? '');
+    if (balanceOf !== undefined) channel.setBalance(balanceOf, balanceMsat ?? '');
     return { nodes: channel.nodes.map((node) => ({ ...node, balanceMsat: channel.balanceMsat(node) })) };
   });
   post('release', async () => ({ numHtlcs: await network().release() }));

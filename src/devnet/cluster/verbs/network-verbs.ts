@@ -1,5 +1,6 @@
 /** The verbs for the stand-in nodes of a cluster with a graph. */
 import { Argument, Option } from 'commander';
+import { ApiError } from '../../../api/api-error.ts';
 import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import { counted, section, table } from '../../../common/text.ts';
 import type { HeldHtlc, StandIn, StandInPayment, TrafficReport } from '../../stand-ins/test-network.ts';
@@ -8,7 +9,8 @@ import { numberIn, withField, type ClusterVerb } from './verb.ts';
 /** The control server writes amounts as decimal strings, which `BigInt` reads. */
 type Listing = Readonly<{ largest: StandIn[]; held: HeldHtlc[] }>;
 
-const standIn = (): Argument => new Argument('<stand-in>', "Id or alias of a node in the graph's file");
+const standIn = (): Argument =>
+  new Argument('<stand-in>', 'Alias or id of a node in the graph, or at least the first 8 digits of its id');
 const pathOf = (kind: string, ref: string | undefined, action: string): string =>
   `/cluster/network/${kind}/${encodeURIComponent(ref ?? '')}/${action}`;
 /** An amount without a unit is in sat, as in all commands. */
@@ -22,9 +24,14 @@ const network: ClusterVerb = {
   async run({ cluster }) {
     const json = (await cluster.request('GET', '/cluster/network')) as Listing;
     const nodes = json.largest.map(({ originalId, nodeId, alias, capacitySat, offline }) => {
-      return [originalId, nodeId.slice(0, 12), alias, formatSat(BigInt(capacitySat)), offline ? 'offline' : 'online'];
+      return [originalId, nodeId, alias, formatSat(BigInt(capacitySat)), offline ? 'offline' : 'online'];
     });
-    const held = json.held.map((htlc) => [htlc.paymentHash, htlc.nodeId, msat(htlc.amountMsat), htlc.secondsLeft]);
+    const held = json.held.map((htlc) => [
+      htlc.paymentHash,
+      htlc.node.originalId,
+      msat(htlc.amountMsat),
+      htlc.secondsLeft,
+    ]);
     const largest = section(
       'largest stand-ins',
       table(['ID IN THE FILE', 'ID HERE', 'ALIAS', 'CAPACITY', 'STATE'], nodes, 'none'),
@@ -37,7 +44,7 @@ const network: ClusterVerb = {
 const invoice: ClusterVerb = {
   name: 'network-invoice',
   summary: 'Make a stand-in issue an invoice',
-  example: 'runnel cluster network-invoice ACINQ 200000',
+  example: 'runnel cluster network-invoice 03864ef025fd 200000',
   args: [standIn(), new Argument('[amount]', 'Amount in sat, or with a unit (default: the payer chooses)')],
   async run({ args: [node, amount], cluster }) {
     const json = await cluster.request('POST', pathOf('nodes', node, 'invoice'), { amountMsat: inSat(amount) });
@@ -48,14 +55,15 @@ const invoice: ClusterVerb = {
 const pay: ClusterVerb = {
   name: 'network-pay',
   summary: 'Make a stand-in pay an invoice',
-  example: 'runnel cluster network-pay ACINQ lnbcrt1…',
+  example: 'runnel cluster network-pay 03864ef025fd lnbcrt1…',
   args: [standIn(), new Argument('<invoice>', 'The invoice'), new Argument('[amount]', 'For an invoice without one')],
   async run({ args: [node, text, amount], cluster }) {
     const terms = { invoice: text, amountMsat: inSat(amount) };
     const json = (await cluster.request('POST', pathOf('nodes', node, 'pay'), terms)) as StandInPayment;
     const attempts = counted(json.numAttempts, 'attempt');
-    const paid = `Paid ${msat(json.amountMsat)} for a fee of ${msat(json.feeMsat)}, in ${attempts}.`;
-    return { json, text: json.failure === undefined ? paid : `Failed after ${attempts}: ${json.failure.message}` };
+    if (json.failure)
+      throw new ApiError('refused', json.failure.code, `failed after ${attempts}: ${json.failure.message}`);
+    return { json, text: `Paid ${msat(json.amountMsat)} for a fee of ${msat(json.feeMsat)}, in ${attempts}.` };
   },
 };
 
@@ -63,15 +71,15 @@ const set: ClusterVerb = {
   name: 'network-set',
   summary: 'Set the conditions of one stand-in, or of one channel in the graph',
   description: 'The names are offline, latencyMs, heldShare, heldSeconds, and for a channel balanceOf and balanceMsat.',
-  example: 'runnel cluster network-set ACINQ heldSeconds=10m',
+  example: 'runnel cluster network-set 03864ef025fd heldSeconds=10m',
   args: [
     new Argument('<target>', 'Id or alias of a stand-in, or a short channel id such as 800000x1x0'),
-    new Argument('<name=value...>', 'The conditions').argParser(withField),
+    new Argument('<name=value...>', "The conditions. An empty value restores the model's").argParser(withField),
   ],
   async run({ args: [target = '', conditions], cluster }) {
     const kind = /^([0-9]+[x:][0-9]+[x:][0-9]+|[0-9]{13,20})$/.test(target) ? 'channels' : 'nodes';
     const json = await cluster.request('POST', pathOf(kind, target, 'set'), conditions as unknown as object);
-    return { json, text: `${target} has these conditions from now on.` };
+    return { json, text: `The conditions of ${target} are set.` };
   },
 };
 

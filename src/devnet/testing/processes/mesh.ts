@@ -21,7 +21,7 @@ export async function startOnProcesses(origin: Topology | SavedMesh, options: Pr
   const host = await ProcessHost.start(origin, options);
   try {
     const mesh = await processMesh(host);
-    return host.cluster.standIns?.extend(mesh, (line) => host.tell(line)) ?? mesh;
+    return host.cluster.standIns?.extend(mesh) ?? mesh;
   } catch (error) {
     await host.stop();
     throw error;

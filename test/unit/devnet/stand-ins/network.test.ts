@@ -61,7 +61,10 @@ describe('a stand-in', () => {
   });
 
   it('refuses a wrong fee, expiry, channel or payment by the rules of a whole node', async () => {
-    const { alice, network, isSound } = await town();
+    const { alice, network, isSound } = await town({}, [
+      ['hub', 'cheap', {}, { inbound_fee_base_msat: 500 }],
+      ...TOWN.slice(1),
+    ]);
     const { lnd } = authenticatedLndGrpc(alice.lnd);
     const destination = network.node('shop').nodeId;
     const found = await getRouteToDestination({ lnd, destination, tokens: 1_000 });
@@ -72,8 +75,9 @@ describe('a stand-in', () => {
       change(route.hops);
       return payViaRoutes({ lnd, routes: [route] }).catch((error: unknown[]) => error[1]);
     };
+    expect(network.node(destination.slice(0, 12)).alias).toBe('shop');
     expect(await failureWith(() => {})).toBe('UnknownPaymentHash');
-    expect(await failureWith((hops) => (hops[0]!.forward_mtokens = '1001099'))).toBe('FeeInsufficient');
+    expect(await failureWith((hops) => (hops[0]!.forward_mtokens = '1001599'))).toBe('FeeInsufficient');
     expect(await failureWith((hops) => (hops[0]!.timeout -= 1))).toBe('IncorrectCltvExpiry');
     expect(await failureWith((hops) => (hops[2]!.channel = '800004x1x1'))).toBe('UnknownNextPeer');
     await isSound();
@@ -136,7 +140,7 @@ describe('a stand-in', () => {
     const { mesh, alice, network, begin, isSound } = await town();
     network.node('cheap').set({ heldSeconds: 600 });
     const first = await begin();
-    expect(network.held()).toMatchObject([{ paymentHash: first.paymentHash, nodeId: network.node('cheap').nodeId }]);
+    expect(network.held()).toMatchObject([{ paymentHash: first.paymentHash, node: { alias: 'cheap' } }]);
     await mesh.wait(590_000);
     expect((await alice.payment({ paymentHash: first.paymentHash })).status).toBe('inFlight');
     await mesh.wait(10_000);
@@ -197,7 +201,7 @@ describe('a mesh with a graph', () => {
     await isSound();
 
     const from = `${graph}.mesh`;
-    await expect(startMesh({ from })).rejects.toThrow('give the same graph again');
+    await expect(startMesh({ from })).rejects.toThrow('give it again (--graph)');
     await expect(startMesh({ from, graph: fileWith(described(TOWN.slice(1))) })).rejects.toThrow('another graph');
     const again = await meshFor({ from, graph, seed: 1 });
     await again.settle();
@@ -270,7 +274,8 @@ describe('a mesh with a graph', () => {
 
   it('says what is wrong with its options', async () => {
     const graph = fileWith(described(TOWN));
-    await expect(startMesh({ graph, channels: [['alice', nodeNamed('x')]] })).rejects.toThrow('no node with a channel');
+    await expect(startMesh({ graph, channels: [['alice', nodeNamed('x')]] })).rejects.toThrow('the graph has no node');
+    await expect(startMesh({ graph, channels: [['alice', 'HUB']] })).rejects.toThrow('if hub means one of its nodes');
     await expect(startMesh({ channels: [['alice', HUB]] })).rejects.toThrow('give it a graph');
     await expect(startMesh({ nodes: ['alice'], model: CALM })).rejects.toThrow('give a graph as well');
     await expect(startMesh({ graph, nodes: ['alice'], model: { offlineShare: 2 } })).rejects.toThrow('from 0 to 1');
