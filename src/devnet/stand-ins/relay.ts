@@ -74,7 +74,6 @@ export class Relay {
   }
 
   fromGateway(node: number, message: FromGateway): void {
-    if (message.type === 'view') return;
     const { state } = this.#parts;
     const own = this.htlcs.filter((htlc) => htlc.node === node);
     const received = (key: string) => own.find(({ source }) => source.type === 'gateway' && source.key === key);
@@ -275,9 +274,8 @@ export class Relay {
   /** The HTLC has left the gateway's real channel. On chain, that can happen before the stand-ins have resolved it. */
   #ended(htlc: Htlc | undefined, isPaid: boolean): void {
     if (htlc?.source.type !== 'gateway') return;
-    const { state } = this.#parts;
-    if (isPaid) credit(state.bridgedMsat, htlc.node, htlc.amountMsat);
-    if (htlc.phase.name === 'removing') delete state.htlcs[htlc.serial];
+    if (isPaid) credit(this.#parts.state.bridgedMsat, htlc.node, htlc.amountMsat);
+    if (htlc.phase.name === 'removing') delete this.#parts.state.htlcs[htlc.serial];
     else htlc.source = { type: 'expired' };
   }
 

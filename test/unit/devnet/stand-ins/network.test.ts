@@ -136,6 +136,21 @@ describe('a stand-in', () => {
     await isSound();
   });
 
+  it('hides why an HTLC failed in a blinded path', async () => {
+    const { mesh, alice, network } = await town({
+      nodes: ['alice', 'bob'],
+      channels: [
+        ['alice', HUB],
+        ['bob', nodeNamed('far')],
+      ],
+    });
+    const { invoice } = await alice.invoice({ amountMsat: AMOUNT, blind: true });
+    await mesh.kill('alice');
+    await mesh.wait(60_000);
+    const { attempts } = await mesh.node('bob').pay({ invoice });
+    expect(attempts[0]?.failure).toMatchObject({ code: 'invalid_onion_blinding', nodeId: network.node('hub').nodeId });
+  });
+
   it('holds an HTLC for its time, until it is released, or until it would expire', async () => {
     const { mesh, alice, network, begin, isSound } = await town();
     network.node('cheap').set({ heldSeconds: 600 });
