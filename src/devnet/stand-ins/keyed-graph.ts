@@ -101,7 +101,7 @@ export class KeyedGraph {
 
   /** The user's nodes see this as the alias, so that people recognize a node although its id is new. */
   name(node: number): string {
-    return this.alias(node) ?? this.fileId(node).slice(0, 12);
+    return this.alias(node) ?? `node-${this.fileId(node).slice(0, 10)}`;
   }
 
   source(edge: number): number {
@@ -144,7 +144,7 @@ export class KeyedGraph {
 
   /** Returns the nodes with this alias, or else those of which one id begins with these eight or more digits. */
   nodesNamed(word: string): number[] {
-    const [nodes, digits] = [[...this.#fileIds.keys()], /^(?:hub-)?([0-9a-f]{8,})$/.exec(word)?.[1]];
+    const [nodes, digits] = [[...this.#fileIds.keys()], /^(?:hub-|node-)?([0-9a-f]{8,})$/.exec(word)?.[1]];
     const named = nodes.filter((node) => this.alias(node)?.toLowerCase() === word);
     if (named.length > 0 || digits === undefined) return named;
     return nodes.filter((node) => this.fileId(node).startsWith(digits) || this.graph.nodeId(node).startsWith(digits));

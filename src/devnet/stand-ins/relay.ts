@@ -230,12 +230,8 @@ export class Relay {
   }
 
   #fulfill(htlc: Htlc, paymentPreimage: Uint8Array, downstream: Uint8Array | undefined): void {
-    const attribution = attribute(
-      htlc.sharedSecret as Uint8Array,
-      this.#now() - htlc.receivedAtMs,
-      undefined,
-      downstream,
-    );
+    const heldMs = this.#now() - htlc.receivedAtMs;
+    const attribution = attribute(htlc.sharedSecret as Uint8Array, heldMs, undefined, downstream);
     this.#answer(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
   }
 
@@ -250,11 +246,8 @@ export class Relay {
   }
 
   #answer(htlc: Htlc, removal: HtlcRemoval): void {
-    this.#enter(htlc, {
-      name: 'returning',
-      untilMs: this.#now() + this.#latencyMs(htlc),
-      removal: masked(htlc, removal),
-    });
+    const untilMs = this.#now() + this.#latencyMs(htlc);
+    this.#enter(htlc, { name: 'returning', untilMs, removal: masked(htlc, removal) });
   }
 
   #returned(htlc: Htlc, removal: HtlcRemoval): void {

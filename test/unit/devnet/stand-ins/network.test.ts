@@ -263,6 +263,14 @@ describe('a mesh with a graph', () => {
     await isSound();
   });
 
+  it('gives a stand-in without an alias one that a node and the mesh both accept', async () => {
+    const graph = fileWith({ edges: described(TOWN).edges });
+    const mesh = await meshFor({ graph, channels: [['alice', HUB]] });
+    const alias = `node-${nodeNamed('far').slice(0, 10)}`;
+    const { nodes } = await mesh.alice.graph({ nodeId: alias });
+    expect(nodes[0]).toMatchObject({ alias, nodeId: mesh.network.node(alias).nodeId });
+  });
+
   it('reads what its own node exports', async () => {
     const { alice } = await town();
     const exported = await fetch(`${alice.url}/v1/graph`, { headers: { authorization: `Bearer ${alice.token}` } });
