@@ -71,7 +71,8 @@ compile() {
   pages=$!
   esbuild src/web/checkout/main.tsx --bundle --minify --target=es2022 --tsconfig=tsconfig.dashboard.json --loader:.css=text \
     --log-level=warning --outfile=dist/checkout/element.js --metafile=dist/bundle-inputs/checkout.json || status=1
-  tsc -p tsconfig.build.json --declaration false && node dist/scripts/bundle-programs.js &&
+  tsc -p tsconfig.build.json --declaration false && cp src/devnet/stand-ins/mainnet/*.{gz,md} dist/src/devnet/stand-ins/mainnet/ &&
+    node dist/scripts/bundle-programs.js &&
     node dist/src/web/statechart/generate.js dashboard dist/charts &&
     node dist/scripts/bundle-playground.js dist/charts || status=1
   # The build of the dashboard empties its folder, so the charts move there afterwards.

@@ -21,6 +21,8 @@ const LOADED_BY_PATH = [
   'dist/src/devnet/cluster/end-with-parent.js',
   'dist/src/devnet/cluster/shifted-clock.js',
 ];
+/** The graph of mainnet, and the notice of its licence. */
+const DATA = /\.(csv\.gz|md)$/;
 /** Only the build lays out charts. */
 const BUILD_ONLY = ['elkjs'];
 
@@ -77,7 +79,9 @@ if (lacking.length > 0) throw new Error(`add these packages to "dependencies" in
 /** npm reads an `.npmignore` in each folder. */
 function trim(folder: string): void {
   const entries = readdirSync(folder, { withFileTypes: true });
-  const unused = entries.filter((entry) => entry.isFile() && !shipped.has(join(folder, entry.name)));
+  const unused = entries.filter(
+    (entry) => entry.isFile() && !DATA.test(entry.name) && !shipped.has(join(folder, entry.name)),
+  );
   writeFileSync(join(folder, '.npmignore'), unused.map(({ name }) => `/${name}\n`).join(''));
   for (const entry of entries) if (entry.isDirectory()) trim(join(folder, entry.name));
 }

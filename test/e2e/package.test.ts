@@ -250,6 +250,12 @@ describe('the package', () => {
       expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', connect)).toMatch(connection);
       expect(await alice('nwc', 'create')).toMatch(connection);
 
+      const inMainnet = `import { startMesh } from 'runnel/testing';
+        const mesh = await startMesh({ graph: 'mainnet', nodes: ['alice'] });
+        console.log(mesh.network.nodes()[0].originalId);
+        await mesh.stop();`;
+      expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', inMainnet)).toMatch(/^033d8656/);
+
       expect(await alice('statechart', 'channel')).toContain('<title>Channel</title>');
       expect(await run(folder, runnel, 'playground')).toContain('The playground is in runnel.html');
       expect(readFileSync(at('runnel.html'), 'utf8')).toContain('<title>Runnel playground</title>');

@@ -5,12 +5,9 @@ import { toMsat } from '../../../../protocols/units.ts';
 import type { EdgePolicy } from '../../../lightning/routing/graph/channel.ts';
 import { POLICY_TIMESTAMP, type ChannelEntry } from '../files/entries.ts';
 
-/** The compiler does not copy the data, so compiled code reads it from the source folder. */
-const SOURCE = import.meta.url.replace(/\/dist(\/src\/devnet\/stand-ins\/mainnet\/[^/]+)$/, '$1');
-
 /** The real short channel ids were not kept, so the channels count from 1. */
 export function* mainnetChannels(): Generator<ChannelEntry> {
-  const text = gunzipSync(readFileSync(new URL('mainnet-2026-02-03.csv.gz', SOURCE))).toString('latin1');
+  const text = gunzipSync(readFileSync(new URL('mainnet-2026-02-03.csv.gz', import.meta.url))).toString('latin1');
   for (const line of text.trim().split('\n').slice(1)) {
     const [index = '', a = '', b = '', capacitySat = '', ...fields] = line.split(',');
     const policies = [policyOf(fields), policyOf(fields.slice(6))] as const;
