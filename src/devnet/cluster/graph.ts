@@ -37,7 +37,7 @@ export async function planGraph(
   const { planNetwork } = await import('../stand-ins/saved.ts');
   const { defaultTopology } = await import('../stand-ins/gateway-nodes.ts');
   if (graph !== undefined) say(`reading the graph ${graph}`);
-  const network = (await planNetwork({ graph, seed, model: model as ModelInput | undefined, earlier })) as NetworkPlan;
+  const network = await planNetwork({ graph, seed, model: model as ModelInput | undefined, earlier });
   const { nodeCount, channelCount } = network.keyed.graph;
   say(`${nodeCount} stand-in nodes, with ${channelCount} channels`);
   if (written !== undefined || earlier !== undefined)

@@ -88,16 +88,16 @@ export class StandInNetwork {
     const { keyed, balances, state, relay } = this.#run;
     if (relay.htlcs.length > 0) return [`the stand-ins have ${relay.htlcs.length} HTLCs in flight`];
     const faults: string[] = [];
-    const heldMsat = { ...state.bridgedMsat };
+    const actualMsat = { ...state.bridgedMsat };
     for (const [key, movedMsat] of Object.entries(state.movedMsat)) {
       const edge = Number(key);
       const [ownMsat, otherMsat] = [balances.at(edge), balances.at(edge ^ 1)];
-      credit(heldMsat, keyed.source(edge), movedMsat);
+      credit(actualMsat, keyed.source(edge), movedMsat);
       if (ownMsat < 0n || ownMsat + otherMsat !== keyed.capacityMsat(edge))
         faults.push(`channel ${formatScid(keyed.shortChannelId(edge))} holds ${ownMsat} and ${otherMsat} msat`);
     }
-    for (const node of Object.keys({ ...heldMsat, ...state.gainedMsat }).map(Number)) {
-      const offMsat = (heldMsat[node] ?? 0n) - (state.gainedMsat[node] ?? 0n);
+    for (const node of Object.keys({ ...actualMsat, ...state.gainedMsat }).map(Number)) {
+      const offMsat = (actualMsat[node] ?? 0n) - (state.gainedMsat[node] ?? 0n);
       if (offMsat !== 0n) faults.push(`the balance of stand-in ${keyed.fileId(node)} is off by ${offMsat} msat`);
     }
     return faults;

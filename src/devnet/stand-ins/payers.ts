@@ -92,8 +92,9 @@ export class Payers {
       if (result.found) return { type: 'routesFound', routes: result.parts.map(({ route }) => route) };
       return { type: 'noRoute', failure: { code: 'no_route', message: result.message } };
     };
-    const sendPart = ({ route, number: part }: PaymentPart): void => {
-      const { packet: onion, sharedSecrets, pathKey } = makePartOnion({ route, number: 0 }, search, plan, randomBytes);
+    const sendPart = (sent: PaymentPart): void => {
+      const { route, number: part } = sent;
+      const { packet: onion, sharedSecrets, pathKey } = makePartOnion(sent, search, actor.data, randomBytes);
       const { hops, totalAmountMsat: amountMsat, cltvExpiry } = route;
       const next = { to: hops[0]?.shortChannelId ?? 0n, amountMsat, cltvExpiry, onion, ...(pathKey && { pathKey }) };
       relay.send(node, plan.paymentHash, next, (removal) => {

@@ -32,8 +32,8 @@ export interface NetworkOrigin {
   readonly earlier?: { readonly path: string; readonly saved: unknown } | undefined;
 }
 
-/** Returns undefined for a mesh without a graph. Throws `InputError`, `TopologyError` or `MeshError`. */
-export async function planNetwork({ graph, seed, model, earlier }: NetworkOrigin): Promise<NetworkPlan | undefined> {
+/** Throws `InputError`, `TopologyError` or `MeshError`. */
+export async function planNetwork({ graph, seed, model, earlier }: NetworkOrigin): Promise<NetworkPlan> {
   const refuse = (message: string): never => {
     throw new MeshError('invalid_options', message);
   };
@@ -41,7 +41,7 @@ export async function planNetwork({ graph, seed, model, earlier }: NetworkOrigin
   if (graph === undefined) {
     if (saved !== undefined)
       refuse(`${earlier?.path} has the stand-ins of a graph, but not the graph: give it again (--graph)`);
-    return model === undefined ? undefined : refuse('a model describes the stand-ins of a graph: give a graph as well');
+    return refuse('a model describes the stand-ins of a graph: give a graph as well');
   }
   if (earlier !== undefined && saved === undefined)
     refuse(`${earlier.path} began without a graph: leave the graph out`);

@@ -25,9 +25,9 @@ export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
  * invalid.
  */
 export function makePartOnion(
-  part: Pick<PaymentPart, 'route' | 'number'>,
+  part: PaymentPart,
   search: PaymentSearch,
-  data: Pick<PaymentData, 'paymentHash' | 'amountMsat'>,
+  data: PaymentData,
   randomBytes: RandomBytes,
 ): PartOnion {
   const { route } = part;
@@ -47,9 +47,9 @@ export function makePartOnion(
 
 /** Returns the onion payload for each hop of a part. */
 export function partPayloads(
-  { route, number }: Pick<PaymentPart, 'route' | 'number'>,
+  { route, number }: PaymentPart,
   search: PaymentSearch,
-  { paymentHash, amountMsat: totalMsat }: Pick<PaymentData, 'paymentHash' | 'amountMsat'>,
+  { paymentHash, amountMsat: totalMsat }: PaymentData,
 ): HopPayload[] {
   const tail = tailOf(route, search);
   if (tail !== undefined) return blindedHopPayloads(route, tail, totalMsat);

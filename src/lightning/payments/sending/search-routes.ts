@@ -64,7 +64,7 @@ export function searchRoutes(
   try {
     const rest = requestAt(requestForRest(search.request, data), directory.blockHeight());
     const maxParts = Math.max(1, search.maxParts - outstanding(data).length);
-    // Those reports may be false, so such a node is still tried if no route avoids it.
+    // A node may be reported as offline falsely, so we still try it if no route avoids it.
     const nodes = offlineNodes(data).filter((id) => id !== rest.payee);
     const around = nodes.length === 0 ? undefined : without(rest, { nodes });
     const request = around !== undefined && router.findParts(around, maxParts).found ? around : rest;
@@ -183,7 +183,7 @@ export function requestForRest(request: RouteRequest, data: PaymentData): RouteR
   return requestBeside({ ...request, amountMsat: data.amountMsat }, routes);
 }
 
-/** Returns the nodes that four different peers have reported as offline. A hub has hundreds that would say the same. */
+/** Returns the nodes that four different peers have reported as offline. Asking a hub's other peers wastes attempts. */
 function offlineNodes(data: PaymentData): string[] {
   const hops = retryOf(data)?.offlineHops ?? [];
   const numReports = (id: string): number => new Set(hops.flatMap(([from, to]) => (to === id ? from : []))).size;

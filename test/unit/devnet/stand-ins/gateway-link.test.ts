@@ -8,7 +8,7 @@ import { planNetwork } from '../../../../src/devnet/stand-ins/saved.ts';
 import { CALM, described, fileWith, TOWN } from '../../../harness/graph/described.ts';
 
 it('fails an HTLC that a gateway has lost in a crash', async () => {
-  const { keyed, model } = (await planNetwork({ graph: fileWith(described(TOWN)), seed: '1', model: CALM }))!;
+  const { keyed, model } = await planNetwork({ graph: fileWith(described(TOWN)), seed: '1', model: CALM });
   const clocks = { work: systemClock, waiting: systemClock };
   const network = new StandInNetwork(keyed, model, { clocks, randomBytes, hasGateway: () => false });
   onTestFinished(() => network.stop());

@@ -80,7 +80,7 @@ function placeName(board: LabelBoard, scene: Scene, node: PlacedNode, lines: rea
           around({ ...board.sized(text, 3), anchor }, ...anchor, gap + more),
         )
       : [];
-  // A label far from its node would be read as another's, so it rather leaves the reason of a failure to the list.
+  // If no place near the node has room for the reason of a failure, the label leaves that to the list.
   const brief = all.filter(({ colour }) => colour !== 'bad');
   if (brief.length < all.length) brief.push({ text: 'failure', colour: 'bad' });
   const clear = all.length === 1 ? near(all) : [all, brief].flatMap((text) => [...near(text), ...framed(text)]);
