@@ -131,7 +131,7 @@ export function createClusterCommand(program: string): Command {
         '--graph <file>',
         'Put the nodes into a copy of a real network: mainnet, or a file from `lncli describegraph`, ' +
           '`lightning-cli listchannels` or `runnel graph --json`',
-      ).conflicts(['topology', 'with', 'liquidity']),
+      ).conflicts(['topology', 'with', 'liquidity', 'standby']),
     )
     .addOption(
       new Option(
