@@ -67,12 +67,15 @@ describeInBrowser('a cluster with a graph', () => {
     await expect(runnel(`cluster network-pay far ${invoice}`)).rejects.toThrow('failed after 1 attempt');
     await runnel('cluster network-set far heldSeconds=');
     expect(await runnel('cluster network-traffic 5 --max 1000')).toMatch(/\n5 payments arrived, 0 failed/);
+    await runnel('cluster network-set hub heldSeconds=1h');
+    await runnel(`pay ${await runnel('cluster network-invoice far 10')} --timeout 1`).catch(() => {});
     const last = await balances();
     await first.stop();
 
     const second = start('--payments', '0');
     await second.run.saysOnStderr('Ctrl+C');
-    expect(second.run.report().problems).toEqual([]);
     expect(await balances()).toEqual(last);
+    expect(second.run.stderr).toContain('the balances were not checked');
+    expect(await runnel('cluster network-release')).toBe('Released 1 HTLC.');
   });
 });

@@ -78,5 +78,5 @@ export async function tryOutGraph(
   const nodes = await takeLaterSnapshot(cluster, before);
   // The accounts can be compared only at rest, and an earlier run may have left a held payment.
   const isAtRest = nodes.every(({ channels }) => channels.every(({ numHtlcs }) => numHtlcs === 0));
-  return { nodes, outcomes, problems: isAtRest ? await faultsOf(cluster, books) : [] };
+  return { nodes, outcomes, problems: isAtRest ? await faultsOf(cluster, books) : [], isUnchecked: !isAtRest };
 }

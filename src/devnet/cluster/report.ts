@@ -16,6 +16,8 @@ export interface Report {
   /** So did the failover, with payments of its own. */
   readonly failover?: FailoverReport;
   readonly problems: readonly string[];
+  /** True if HTLCs in flight have kept the balances from being checked. */
+  readonly isUnchecked?: boolean;
 }
 
 export function renderReport({ nodes, outcomes, cheat, failover }: Report): string {

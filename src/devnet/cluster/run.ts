@@ -303,7 +303,9 @@ function show(report: Report, dashboard: string | undefined, { json }: ClusterOp
   const all = outcomes.length === 1 ? 'the payment' : `all ${outcomes.length} payments`;
   const payments = arrived === outcomes.length ? all : `${arrived} of ${outcomes.length} payments`;
   const done = `${outcomes.length === 0 ? '' : `${payments} arrived,`}${punished}${tookOver}`.trimStart();
-  progress.say(`${done === '' ? '' : `${done} and `}every balance is right to the msat${rounded}`);
+  const unchecked = 'the balances were not checked, since HTLCs are still in flight';
+  const verdict = report.isUnchecked === true ? unchecked : `every balance is right to the msat${rounded}`;
+  progress.say(`${done === '' ? '' : `${done} and `}${verdict}`);
 }
 
 /** Prints what the cluster is doing, line by line, with the seconds since the start. */
