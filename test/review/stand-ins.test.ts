@@ -1,36 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { meshTest } from '../../src/devnet/testing/fixtures/vitest.ts';
-import type { MeshOptions } from '../../src/devnet/testing/testing.ts';
 import { CALM, described, fileWith, TOWN, type Link } from '../harness/graph/described.ts';
 import { nodeNamed } from '../harness/graph/graph.ts';
+import { AMOUNT, codesOf, HUB, town } from '../harness/graph/town.ts';
 import { meshFor } from '../harness/mesh/test-meshes.ts';
 
-const [HUB, FAR, AMOUNT] = [nodeNamed('hub'), nodeNamed('far'), 100_000_000n];
+const FAR = nodeNamed('far');
 const TWO = [
   ['alice', HUB, 5_000_000n],
   ['bob', FAR, 5_000_000n],
 ] as const;
-
-async function town(options: MeshOptions = {}, links: readonly Link[] = TOWN) {
-  const graph = fileWith(described(links));
-  const mesh = await meshFor({ seed: 1, model: CALM, channels: [['alice', HUB, 5_000_000n]], ...options, graph });
-  const [alice, { network }] = [mesh.node('alice'), mesh];
-  const pay = async (payee = 'shop', amountMsat = AMOUNT) =>
-    alice.pay({ invoice: (await network.node(payee).invoice({ amountMsat })).invoice });
-  const begin = async (amountMsat = AMOUNT) => {
-    void pay('shop', amountMsat).catch(() => undefined);
-    await mesh.wait(2_000);
-    return (await alice.payments()).payments[0]!.paymentHash;
-  };
-  const isSound = async () => {
-    await mesh.settle();
-    expect(await mesh.faults()).toEqual([]);
-  };
-  const channelOf = async (name = 'alice') => (await mesh.node(name).channels()).channels[0]!;
-  return { mesh, graph, alice, network, pay, begin, isSound, channelOf };
-}
-const codesOf = ({ attempts }: { attempts: { status: string; failure?: { code: string } | undefined }[] }) =>
-  attempts.map(({ status, failure }) => failure?.code ?? status);
 
 describe('stand-ins', () => {
   it('pays over a live LSP of which four channels are disabled', async () => {
@@ -99,7 +78,7 @@ describe('stand-ins', () => {
   ])('is sound after %s force closes over a held HTLC of %s msat', async (name, amountMsat) => {
     const { mesh, alice, network, begin, isSound, channelOf } = await town();
     network.node('shop').set({ heldSeconds: 86_400 });
-    const paymentHash = await begin(amountMsat);
+    const { paymentHash } = await begin(amountMsat);
     await mesh.node(name).close({ channel: (await channelOf()).channelId, force: true });
     await mesh.mine(10);
     await isSound();
@@ -109,7 +88,7 @@ describe('stand-ins', () => {
   it('ends a hold before it expires while the gateway is down', async () => {
     const { mesh, alice, network, begin, isSound } = await town();
     network.node('shop').set({ heldSeconds: 3_600 });
-    const paymentHash = await begin();
+    const { paymentHash } = await begin();
     await mesh.kill(HUB);
     for (let blocks = 0; blocks < 300; blocks += 20) await mesh.mine(20);
     await mesh.settle();

@@ -20,8 +20,15 @@ it('fails an HTLC that a gateway has lost in a crash', async () => {
   network.run.relay.send(hub, new Uint8Array(32), next, onResolved);
   expect(sent).toMatchObject([{ type: 'offer' }]);
   start([onionKey(next.onion)]);
-  expect(network.run.relay.htlcs).toHaveLength(1);
+  expect(network.faults()).toEqual(['the stand-ins have 1 HTLCs in flight']);
   start([]);
   await vi.waitFor(() => expect(onResolved).toHaveBeenCalledWith(undefined));
   expect(network.faults()).toEqual([]);
+
+  // The check that all other tests rely on notices one msat.
+  network.run.balances.add(0, 1n);
+  expect(network.faults()).toEqual([
+    expect.stringContaining('800000x1x1 holds'),
+    expect.stringContaining('off by 1 msat'),
+  ]);
 });

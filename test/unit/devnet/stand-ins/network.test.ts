@@ -2,36 +2,15 @@ import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { readGraph } from '../../../../src/devnet/stand-ins/files/read-graph.ts';
 import { KeyedGraph } from '../../../../src/devnet/stand-ins/keyed-graph.ts';
-import { startMesh, type MeshOptions } from '../../../../src/devnet/testing/testing.ts';
+import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { CALM, described, fileWith, TOWN, type Link } from '../../../harness/graph/described.ts';
 import { nodeNamed } from '../../../harness/graph/graph.ts';
+import { AMOUNT, codesOf, HUB, town } from '../../../harness/graph/town.ts';
 import { hostedMesh, meshFor, PAIR } from '../../../harness/mesh/test-meshes.ts';
 
 const lnService = createRequire(import.meta.url)('ln-service');
 const { authenticatedLndGrpc, getNetworkGraph, getRouteToDestination, pay: lndPay, payViaRoutes } = lnService;
-const [HUB, AMOUNT, CHEAP_SHOP] = [nodeNamed('hub'), 100_000_000n, '800001x1x1'];
-
-async function town(options: MeshOptions = {}, links: readonly Link[] = TOWN) {
-  const graph = fileWith(described(links));
-  const mesh = await meshFor({ seed: 1, model: CALM, channels: [['alice', HUB, 5_000_000n]], ...options, graph });
-  const [alice, { network }] = [mesh.node('alice'), mesh];
-  const pay = async (payee = 'shop', amountMsat = AMOUNT) =>
-    alice.pay({ invoice: (await network.node(payee).invoice({ amountMsat })).invoice });
-  /** Begins a payment, and lets it run into whatever holds it. */
-  const begin = async () => {
-    const paying = pay().catch(() => undefined);
-    await mesh.wait(2_000);
-    return { paying, paymentHash: (await alice.payments()).payments[0]!.paymentHash };
-  };
-  const isSound = async () => {
-    await mesh.settle();
-    expect(await mesh.faults()).toEqual([]);
-  };
-  return { mesh, graph, alice, network, pay, begin, isSound };
-}
-
-const codesOf = ({ attempts }: { attempts: { status: string; failure?: { code: string } | undefined }[] }) =>
-  attempts.map(({ status, failure }) => failure?.code ?? status);
+const CHEAP_SHOP = '800001x1x1';
 
 describe('a stand-in', () => {
   it('forwards for its fee, and moves its hidden balance', async () => {
@@ -218,6 +197,7 @@ describe('a mesh with a graph', () => {
     const from = `${graph}.mesh`;
     await expect(startMesh({ from })).rejects.toThrow('give it again (--graph)');
     await expect(startMesh({ from, graph: fileWith(described(TOWN.slice(1))) })).rejects.toThrow('another graph');
+    await expect(startMesh({ from, graph, model: { balances: 'uniform' } })).rejects.toThrow('its balances already');
     const again = await meshFor({ from, graph, seed: 1 });
     await again.settle();
     expect(again.network.node('shop').receivedMsat(paymentHash)).toBe(AMOUNT);
@@ -299,6 +279,10 @@ describe('a mesh with a graph', () => {
     const graph = fileWith(described(TOWN));
     await expect(startMesh({ graph, channels: [['alice', nodeNamed('x')]] })).rejects.toThrow('the graph has no node');
     await expect(startMesh({ graph, channels: [['alice', 'HUB']] })).rejects.toThrow('if hub means one of its nodes');
+    const twins = ['a', 'b'].map((name) => ({ name, standsFor: HUB }));
+    await expect(startMesh({ graph, nodes: twins })).rejects.toThrow('stand for the same node');
+    const between = { graph, nodes: ['alice'], channels: [[HUB, nodeNamed('far')]] } as const;
+    await expect(startMesh(between)).rejects.toThrow('expected one of your own nodes at one end');
     await expect(startMesh({ channels: [['alice', HUB]] })).rejects.toThrow('give it a graph');
     await expect(startMesh({ nodes: ['alice'], model: CALM })).rejects.toThrow('give a graph as well');
     await expect(startMesh({ graph, nodes: ['alice'], model: { offlineShare: 2 } })).rejects.toThrow('from 0 to 1');

@@ -120,6 +120,9 @@ describe('the diagnosis of a missing route', () => {
       /more than one part.*at most 60000 sat, or pay an invoice/,
     );
     expect(explain({ own: [half], maxParts: 1 })).not.toContain('part');
+    expect(explain({ own: [half, half], maxParts: 1, retry: { hasPartsInFlight: true } })).toMatch(
+      /its limit of parts/,
+    );
   });
 
   it('names the disabled channel, and does not call the payee offline', () => {
