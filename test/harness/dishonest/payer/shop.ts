@@ -5,6 +5,7 @@ import { createServer, request, type IncomingMessage, type RequestListener, type
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { getActiveResourcesInfo } from 'node:process';
 import { pipeline, Readable } from 'node:stream';
 import express from 'express';
 import { paywall, type Paywall } from '../../../../src/sdk/paywall/paywall.ts';
@@ -97,9 +98,10 @@ export class Shop {
     rmSync(this.#root, { recursive: true, force: true });
   }
 
-  /** Resolves when the paywall waits for no answer of its node. */
+  /** Resolves when the paywall waits neither for its node nor for the disk, after which it may call the node. */
   async quiet(): Promise<void> {
-    for (let calm = 0; calm < QUIET_TURNS; calm = this.#calls === 0 ? calm + 1 : 0) await turns(1);
+    const isWaiting = (): boolean => this.#calls > 0 || getActiveResourcesInfo().includes('FSReqCallback');
+    for (let calm = 0; calm < QUIET_TURNS; calm = isWaiting() ? 0 : calm + 1) await turns(1);
   }
 
   /** Resolves with undefined if the app is down, or crashes before it answers. */
@@ -143,6 +145,8 @@ export class Shop {
     const url = new URL(asked.url ?? '', this.#node.url);
     const headers = { ...asked.headers, host: url.host };
     const call = request(url, { method: asked.method, headers, agent: false }, (answered) => {
+      // The app may have crashed meanwhile, and `pipeline` throws if its destination is closed.
+      if (answer.destroyed) return void answered.destroy();
       pipeline(answered, answer.writeHead(answered.statusCode ?? 0, answered.headers), () => undefined);
     });
     asked.pipe(call).on('error', () => answer.destroy());
