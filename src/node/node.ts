@@ -58,8 +58,8 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const options = gatedOptions({ ...given, ...terms }, gate, (transaction) =>
     parts.unverifiedChannels.withholds(transaction),
   );
-  const damagedRows = new DamagedRowsAlarm(options.database, options.logger);
   const tasks = new Tasks(options.clock);
+  const damagedRows = new DamagedRowsAlarm(options.database, options.logger, tasks.signal);
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
   const moneyFeed = new MoneyFeed(options);

@@ -19,14 +19,18 @@ export class DamagedRowsAlarm {
   readonly #rows = new Map<string, DamagedRow>();
   #alarms: Pick<Alarms, 'raise'> | undefined;
 
-  /** Create this before any component reads the database. */
-  constructor(database: Database, logger: Logger) {
-    onDamagedRow(database, (row) => {
+  /**
+   * Create this before any component reads the database. It listens until `stopping` is aborted, since a database that
+   * stays open would otherwise keep the whole stopped node in memory.
+   */
+  constructor(database: Database, logger: Logger, stopping: AbortSignal) {
+    const stop = onDamagedRow(database, (row) => {
       if (this.#rows.has(row.name) || this.#rows.size === MAX_COUNTED) return;
       this.#rows.set(row.name, row);
       logger.warn({ row: row.name }, `a damaged row was ${row.isCorrected ? 'corrected' : 'skipped'}: ${row.cause}`);
       this.#raise();
     });
+    stopping.addEventListener('abort', stop, { once: true });
   }
 
   /** Channels are loaded before the node's alarms exist. This raises the alarm for the rows that were met until then. */

@@ -133,6 +133,9 @@ const early = EARLY_DAYS.map((day) => samples[day]!);
 const late = LATE_DAYS.map((day) => samples[day]!);
 for (const figure of ['connections', 'timers', 'heapMb', 'rows'] as const)
   await check(`no growth of ${figure}`, () => growth(figure, early, late));
+await check('stopped nodes are garbage collected', () =>
+  world.stopped.filter(({ part }) => part.deref() !== undefined).map(({ name }) => name),
+);
 await check('idle connections are closed', () => {
   const fewest = Math.min(...late.map(({ connections }) => connections));
   return fewest <= channels.length + 3 * NODES ? [] : [`${fewest} connections for ${channels.length} channels`];

@@ -55,6 +55,7 @@ export class World {
   readonly rpc = embeddedRpc(new EmbeddedChain({ clock }));
   readonly dialer = new CountingDialer();
   readonly running = new Set<Member>();
+  readonly stopped: { readonly name: string; readonly part: WeakRef<object> }[] = [];
   readonly time: Time;
   readonly limits: Partial<NetworkLimits>;
 
@@ -160,6 +161,7 @@ export class Member {
     this.#world.running.delete(this);
     this.#world.dialer.ports.delete(this.port);
     await this.#world.finish(this.node.stop());
+    this.#world.stopped.push({ name: this.name, part: new WeakRef(this.node.channels) });
     this.#life = undefined;
   }
 }
