@@ -114,7 +114,7 @@ export class LdkNode {
     this.#life.pump();
   }
 
-  /** Resolves with the channel once its funding is on the way; rejects with the reason where it comes to nothing. */
+  /** Resolves with the channel once its funding transaction is broadcast, or rejects with the reason of its failure. */
   async openChannel(nodeId: string, { fundingSat, pushMsat = 0n, announce = false }: OpenChannel): Promise<LdkChannel> {
     const id = userChannelId();
     const config = configuration((_, handshake) => handshake.set_announce_for_forwarding(announce), this.#world.config);
@@ -127,6 +127,7 @@ export class LdkNode {
       if (closed !== undefined) throw new Error(`the channel is closed: ${closed.reason}`);
       return this.#events.pending.some(isOurs);
     });
+    await this.#world.chain.sent();
     const { channelId } = this.#events.pending.find(isOurs)!;
     return this.channels().find((channel) => channel.channelId === channelId)!;
   }
