@@ -109,7 +109,7 @@ export type ChannelPublicKeys = Pick<
 
 export interface NewChannel extends Pick<
   ChannelData,
-  'channelType' | 'isZeroConf' | 'isJit' | 'localAlias' | 'feeEstimatePerKw'
+  'channelType' | 'isZeroConf' | 'isJit' | 'localAlias' | 'feeEstimatePerKw' | 'signing'
 > {
   readonly channelIndex: number;
   readonly isOpener: boolean;

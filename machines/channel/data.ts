@@ -147,6 +147,12 @@ export interface ChannelData extends SpliceData {
    * mean nothing.
    */
   readonly isRecovered: boolean;
+  /**
+   * Present only if a validating signer holds the channel's keys. The node and the signer then each run the channel's
+   * statechart. The node's channel is `remote`: it signs nothing, and its journal has no signatures of ours. The
+   * signer's channel is `validating`: it receives updates only together with the commitment that covers them.
+   */
+  readonly signing?: 'remote' | 'validating';
   /** The height of the best block when the channel was created. */
   readonly openedAtHeight: number;
   readonly localNodeId: Uint8Array;

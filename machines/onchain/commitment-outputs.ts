@@ -73,7 +73,13 @@ function ownOutput(
   return [row(kind, output.index, output.amountSat, item, csvDelay, place)];
 }
 
-function htlcRow(output: HtlcOutput, owner: Side, htlcs: HtlcTable, csvDelay: number, place: Place): OutputRow {
+function htlcRow(
+  output: Pick<HtlcOutput, 'index' | 'amountSat' | 'witnessScript' | 'htlc'>,
+  owner: Side,
+  htlcs: HtlcTable,
+  csvDelay: number,
+  place: Place,
+): OutputRow {
   const htlc = seenFromUs(output.htlc, owner);
   const removal = htlcs.get(htlc.direction, htlc.id)?.removal;
   const preimage = removal?.kind === 'fulfilled' ? removal.paymentPreimage : undefined;
@@ -172,7 +178,8 @@ export function outputsOfUnknown(
 
 /**
  * Lists our outputs in our own commitment, for the case where we force closed and then lost data. We can claim only
- * `to_local` and our anchor. The HTLCs are lost, since we no longer have the peer's signatures for them.
+ * `to_local` and our anchor. The HTLCs are lost, since we no longer have the peer's signatures for them. If a validating signer
+ * has broadcast the commitment, the signer claims the HTLCs, so we watch their outputs to learn how they are resolved.
  */
 export function outputsOfLostOwn(
   channel: NegotiatedChannel,
@@ -185,11 +192,26 @@ export function outputsOfLostOwn(
   const { toSelfDelay } = channel.remote;
   const toLocal = ownToLocal(channel, perCommitmentPoint);
   const anchor = anchorItem(formatOf(channel), channel.local.fundingPubkey);
+  const format = formatOf(channel);
+  const scriptOf = htlcScripts(format, deriveCommitmentKeys(format, perCommitmentPoint, channel.local, channel.remote));
+  const unmatched = new Set(htlcs.rows());
+  // HTLC outputs with the same amount and script are ordered by expiry (BOLT 3, "Transaction Output Ordering").
+  const candidates = (channel.signing === 'remote' ? [...unmatched] : [])
+    .sort((a, b) => a.details.cltvExpiry - b.details.cltvExpiry)
+    .map((htlc) => ({ htlc, witnessScript: scriptOf(htlc.details), script: p2wsh(scriptOf(htlc.details)) }));
   const ours = transaction.outs.flatMap(({ script, value }, index): OutputRow[] => {
     if (equals(script, p2wsh(toLocal))) return [row('to_local', index, value, toLocal, toSelfDelay, place)];
-    return equals(script, scriptPubkeyOf(anchor)) ? [row('anchor', index, value, anchor, 0, place)] : [];
+    if (equals(script, scriptPubkeyOf(anchor))) return [row('anchor', index, value, anchor, 0, place)];
+    const found = candidates.find(
+      ({ htlc, script: own }) =>
+        unmatched.has(htlc) && equals(own, script) && toSatFloor(htlc.details.amountMsat) === value,
+    );
+    if (found === undefined) return [];
+    unmatched.delete(found.htlc);
+    const output = { index, amountSat: value, witnessScript: found.witnessScript, htlc: found.htlc.details };
+    return [htlcRow(output, 'local', htlcs, FORMATS[format].outputDelay, place)];
   });
-  return [...ours, ...withoutOutputs(htlcs.rows(), blockHeight)];
+  return [...ours, ...withoutOutputs(unmatched, blockHeight)];
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Lists the parts of a node, which `src/node` makes and the API's answers use. */
-import type { NodeId } from '../../protocols/units.ts';
+import type { Msat, NodeId } from '../../protocols/units.ts';
 import type { Chain } from '../bitcoin/chain/chain.ts';
 import type { Sweeper } from '../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../bitcoin/wallet/wallet.ts';
@@ -8,8 +8,8 @@ import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Dispatcher } from '../common/runtime/dispatcher.ts';
 import type { Gate } from '../common/runtime/gate.ts';
 import type { Tasks } from '../common/runtime/tasks.ts';
-import type { PaymentsEvent, Turn } from '../common/runtime/turn.ts';
-import type { Backups } from '../lightning/backup/backups.ts';
+import type { PaymentsEvent, Turn, TurnParticipant } from '../common/runtime/turn.ts';
+import type { Backups, Recovery } from '../lightning/backup/backups.ts';
 import type { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
@@ -20,6 +20,7 @@ import type { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import type { Waking } from '../lightning/chain/waking.ts';
 import type { ZeroConfWatch } from '../lightning/chain/zero-conf-watch.ts';
 import type { ChannelManager } from '../lightning/channels/channel-manager.ts';
+import type { ChannelInterceptor } from '../lightning/channels/channel-outbox.ts';
 import type { ChannelStore } from '../lightning/channels/channel-store.ts';
 import type { DisconnectBackoff } from '../lightning/channels/disconnect-backoff.ts';
 import type { ChannelAccepter } from '../lightning/channels/opening/channel-accepter.ts';
@@ -67,7 +68,8 @@ import type { StreamStore } from '../lightning/streams/stream-store.ts';
 import type { Streams } from '../lightning/streams/streams.ts';
 import type { Towers } from '../lightning/towers/towers.ts';
 import type { ChannelEvents } from './answers/events/channel-events.ts';
-import type { TorInfo } from './contract/node.ts';
+import type { NodeApi } from './contract.ts';
+import type { SignerInfo, TorInfo } from './contract/node.ts';
 import type { EventHub } from './events.ts';
 import type { TokenStore } from './tokens/token-store.ts';
 
@@ -80,6 +82,23 @@ export interface NodeOptions extends LightningOptions {
   readonly tor?: (() => TorInfo) | undefined;
   /** Only a gateway of a test network has a bridge, which connects its channels to the stand-in nodes. */
   readonly bridge?: ((node: CoreParts) => HtlcBridge) | undefined;
+  /** Present if a validating signer holds the keys that move funds: see `withRemoteSigner`. */
+  readonly linkSigner?: ((node: CoreParts) => RemoteSigner) | undefined;
+}
+
+/** The node's side of a validating signer. It takes part in each turn. */
+export interface RemoteSigner
+  extends ChannelInterceptor, Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'> {
+  /** Connects to the signer, and returns what the node must restore. Only a new node waits until it has an answer. */
+  start(recovery: Recovery): Promise<Recovery>;
+  stop(): void;
+  /** Returns why the signer would not sign a payment of this amount now, if there is a reason. */
+  refusePayment(amountMsat: Msat): { readonly code: string; readonly reason: string } | undefined;
+  /** Returns why the node cannot create this many channels now, in words that a peer may read. */
+  refuseChannels(count: number): string | undefined;
+  /** Makes the methods refuse what the signer cannot validate. */
+  limit<Api extends NodeApi>(api: Api): Api;
+  info(): SignerInfo;
 }
 
 export interface HtlcBridge {
@@ -197,6 +216,8 @@ export interface CoreParts extends ChannelParts, ChainParts, NetworkParts, Strea
   readonly moneyFeed: MoneyFeed;
   readonly peerStorage: PeerStorage;
   readonly towers: Towers;
+  /** Set when all other parts are made. */
+  remoteSigner?: RemoteSigner | undefined;
 }
 
 /** The answers see a node as this. A view that also serves other callers names less: see `answers/reads.ts`. */

@@ -93,6 +93,7 @@ export function channelWorld(parts: NodeParts): ChannelEffectHandlers {
       const outgoing = parts.channels.get(forward?.outgoing.channelIndex ?? -1);
       return forward && forwardViolation(forward, outgoing, parts.feed.height);
     },
+    interceptor: parts.remoteSigner,
     revoking: (channel) => parts.towers.revoked.revoking(channel),
     abandoning({ data }) {
       if (losesBalance(data)) parts.moneyFeed.add(() => lostChannelEntry(data));
@@ -206,6 +207,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       streams,
       backups,
       parts.towers.revoked,
+      ...(parts.remoteSigner ? [parts.remoteSigner] : []),
       ...Object.values(parts.features).flatMap(({ turn }) => turn ?? []),
       parts.moneyFeed,
     ],

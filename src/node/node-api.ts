@@ -84,5 +84,5 @@ export function nodeApi(node: Node): NodeApi {
     ...tokensApi(node),
   });
   const all: NodeApi = Object.assign({}, api, ...Object.values(node.features).map((feature) => feature.api));
-  return gatedApi(awaitingChain(node.waking, all), node.gate);
+  return gatedApi(awaitingChain(node.waking, node.remoteSigner?.limit(all) ?? all), node.gate);
 }

@@ -42,10 +42,13 @@ export class NodeLifecycle {
   /** Processes the blocks that the node missed, and then starts the peer-to-peer network. */
   async join(): Promise<void> {
     const { options, backups, waking, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
-    const { network, recovery } = options;
+    const { network, recovery = {} } = options;
     const { signal } = this.#parts.tasks;
     await this.#parts.unverifiedChannels.start();
-    await backups.start(recovery ?? {}, signal);
+    const { remoteSigner } = this.#parts;
+    const toRestore = remoteSigner === undefined ? recovery : await remoteSigner.start(recovery);
+    signal.throwIfAborted();
+    await backups.start(toRestore, signal);
     signal.throwIfAborted();
     // Contact our watchtowers first, since they may reveal that our database is stale. We must find out before a block
     // or a peer can trigger a force close, or we might broadcast a revoked commitment.
@@ -106,6 +109,7 @@ export class NodeLifecycle {
     parts.payments.stop();
     parts.offers.stop();
     parts.dispatcher.stop();
+    parts.remoteSigner?.stop();
     await Promise.all([parts.towers.stop(), parts.sweeper.stop()]);
     await parts.options.network.stop();
     parts.gossip.stop();

@@ -78,15 +78,28 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
     purchases: () => slots.purchases.stakes(),
     mayCarryDust: (...request) => slots.soldChannels.mayCarryDust(...request),
   });
-  const isJit: Slots['jit']['expects'] = (peer, message) => slots.jit.expects(peer, message);
+  const isJit: Slots['jit']['expects'] = (peer, message) =>
+    !options.signer.isRemote && slots.jit.expects(peer, message);
   const isOwnLsp: Slots['jit']['isOwnLsp'] = (peer) => slots.jit.isOwnLsp(peer);
-  const network = createNetwork(options, { nodeId, isJit, isOwnLsp, risk, dispatcher, ...rows, ...channels, ...chain });
+  const refuseChannels = (count: number): string | undefined => parts.remoteSigner?.refuseChannels(count);
+  const network = createNetwork(options, {
+    nodeId,
+    isJit,
+    isOwnLsp,
+    refuseChannels,
+    risk,
+    dispatcher,
+    ...rows,
+    ...channels,
+    ...chain,
+  });
   const messenger = createMessenger(options, { nodeId, ...channels, ...network });
   const lsps = new LspsLink({ ...options, ...network });
   const tokens = new TokenStore(options);
   const payments = createPayments(options, {
     slots,
     orders: (): Orders => parts.orders,
+    refusePayment: (amountMsat) => parts.remoteSigner?.refusePayment(amountMsat),
     risk,
     nodeId,
     dispatcher,
@@ -185,6 +198,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
     ...streams,
     ...peerStreams,
   };
+  parts.remoteSigner = options.linkSigner?.(parts);
   parts.bridge = options.bridge?.(parts);
   const node: Node = Object.assign(new NodeLifecycle(parts), parts);
   addFeatures(node, features);

@@ -150,6 +150,13 @@ function spendOf({ data, htlcs, environment }: ChannelContext, bytes: Uint8Array
     const built = buildCommitment(parameters, commitmentNumber, keys, spec);
     if (equals(txid, built.txid)) return { kind, transaction, built, commitmentNumber, perCommitmentPoint };
   }
+  // A validating signer may force close before it has received our latest commitment, and then uses the one before.
+  if (data.signing === 'remote' && commitmentNumber < data.localCommitmentNumber) {
+    const perCommitmentPoint = environment.localPoint(commitmentNumber);
+    const own = outputsOfLostOwn(channel, transaction, perCommitmentPoint, htlcs, 0);
+    if (own.some(({ kind }) => kind === 'to_local' || kind === 'htlc'))
+      return { kind: 'local', transaction, commitmentNumber, perCommitmentPoint };
+  }
   if (commitmentNumber < data.remoteRevocations) return { kind: 'revoked', transaction, commitmentNumber };
   // This may be our own commitment, if we force closed and then lost data.
   const perCommitmentPoint = environment.localPoint(commitmentNumber);
@@ -254,13 +261,14 @@ export function outputsToFollow(data: ChannelData, transaction: Transaction): nu
  * peer's.
  */
 export function isMutualClose(
-  { isRecovered, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
+  { isRecovered, signing, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
   { outs }: Transaction,
 ): boolean {
   // A channel restored from a backup does not know the shutdown scripts, so we cannot check the outputs. We conclude by
   // elimination that the transaction is a mutual close: both sides signed it, and it is neither a commitment nor a
-  // splice. A suspected splice would have arrived as a `spliceFound` event instead.
-  if (isRecovered) return true;
+  // splice. A suspected splice would have arrived as a `spliceFound` event instead. The same holds for
+  // a validating signer, which does not store the peer's script and signs no splice.
+  if (isRecovered || signing === 'validating') return true;
   if (remoteShutdownScript === undefined) return false;
   const named = [localShutdownScript, remoteShutdownScript, ...(simpleClose?.formerScripts ?? [])];
   return outs.every(({ script }) => named.some((each) => equals(script, each)));

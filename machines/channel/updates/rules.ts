@@ -27,6 +27,12 @@ const CLTV_LIMIT = 500_000_000;
 const BADONION = 0x8000;
 
 /**
+ * Returns whether each update must be affordable when it arrives. A validating signer receives the two sides' updates
+ * in a different order than its node did, so it checks the balances of each whole commitment instead.
+ */
+const checksFunds = ({ signing }: NegotiatedChannel): boolean => signing !== 'validating';
+
+/**
  * Checks whether we may offer an HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). The HTLC must be valid in both
  * sides' commitments, for the current funding output and for every pending splice.
  */
@@ -49,7 +55,7 @@ function offerViolationOn(
   const reserveMsat = toMsat(remote.channelReserveSatoshis);
   const costMsat = maxOf(theirs.openerCostMsat, ours.openerCostMsat);
   const isOpener = channel.isOpener;
-  return firstViolation(
+  const overLimit = firstViolation(
     () => must(add.amountMsat > 0n, 'htlc_amount_zero', 'an amount above 0', add.amountMsat),
     () =>
       must(
@@ -73,6 +79,9 @@ function offerViolationOn(
         `at most ${remote.maxHtlcValueInFlightMsat} msat in flight`,
         theirs.offeredMsat,
       ),
+  );
+  if (overLimit !== undefined || !checksFunds(channel)) return overLimit;
+  return firstViolation(
     () => {
       const keepMsat = reserveMsat + (isOpener ? costMsat : 0n);
       const leftMsat = minOf(theirs.localMsat, ours.localMsat);
@@ -183,7 +192,7 @@ function addViolation(
       ),
     () =>
       must(
-        ours.remoteMsat >= keepMsat,
+        ours.remoteMsat >= keepMsat || !checksFunds(channel),
         'add_unaffordable',
         `the sender to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
@@ -254,7 +263,7 @@ function feeUpdateViolation(
     () => newFeerateViolation(channel, policy, htlcs, 'remote', feeratePerKw),
     () =>
       must(
-        ours.remoteMsat >= keepMsat,
+        ours.remoteMsat >= keepMsat || !checksFunds(channel),
         'fee_unaffordable',
         `the opener to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
@@ -294,6 +303,7 @@ function mayProposeFeerate(
   feeratePerKw: number,
 ): boolean {
   if (newFeerateViolation(channel, policy, htlcs, 'local', feeratePerKw) !== undefined) return false;
+  if (!checksFunds(channel)) return true;
   const reserveMsat = toMsat(channel.remote.channelReserveSatoshis);
   return (['local', 'remote'] as const).every((side) => {
     const { localMsat, openerCostMsat } = affordability(channel, htlcs, side, 'all', 'local', 0n, {

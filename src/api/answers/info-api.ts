@@ -35,6 +35,7 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     ...(light && { bitcoinPeers: light.peers().map(({ address, hasFilters }) => ({ address, hasFilters })) }),
     addresses: ownAddresses(node),
     ...(tor && { tor }),
+    ...(node.remoteSigner && { signer: node.remoteSigner.info() }),
     ...((node.options.rates?.sources.length ?? 0) > 0 && { hasRates: true }),
     ...(dualFunding === true && { dualFunding: ruleView(contributions) }),
     ...(reachability && { reachability: { status: reachability.status, relays: [...reachability.relays] } }),

@@ -43,6 +43,26 @@ const torInfo = z.object({
 });
 export type TorInfo = z.output<typeof torInfo>;
 
+const signerInfo = z.object({
+  address: z.string().meta({ description: 'host:port' }),
+  state: z
+    .enum(['connecting', 'unreachable', 'catchingUp', 'signing', 'refusing'])
+    .meta({ description: 'State of the statechart `signer-link`' }),
+  problem: z.string().optional().meta({ description: 'Why the signer is unreachable' }),
+  numRequests: count.meta({ description: 'Requests that the signer has not accepted yet' }),
+  blockHeight: blockHeight.optional(),
+  dailyLimitSat: sat
+    .optional()
+    .meta({ description: 'Limit on payments in 24 hours; absent until the signer has answered' }),
+  remainingSat: sat.optional().meta({ description: 'What is left of that limit' }),
+  dailyFeeLimitSat: sat
+    .optional()
+    .meta({ description: 'Limit on the fees of wallet transactions and cooperative closes in 24 hours' }),
+  remainingFeeSat: sat.optional(),
+  remainingChannels: count.optional().meta({ description: 'New channels that the signer still admits today' }),
+});
+export type SignerInfo = z.output<typeof signerInfo>;
+
 const nodeInfo = z
   .object({
     nodeId,
@@ -66,6 +86,9 @@ const nodeInfo = z
       .array(z.string())
       .meta({ description: 'Addresses that peers can connect to: multiaddrs (mesh) and host:port (Lightning)' }),
     tor: torInfo.optional().meta({ description: 'The state of Tor; absent if the node does not use it' }),
+    signer: signerInfo
+      .optional()
+      .meta({ description: "The node's validating signer; absent if the node holds its own keys" }),
     reachability: z
       .object({
         status: z.enum(['direct', 'relayed', 'onion', 'local']).meta({

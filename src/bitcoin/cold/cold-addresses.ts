@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays/equals';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import { reportDamage } from '../../common/storage/damaged-rows.ts';
@@ -87,6 +88,13 @@ export class ColdAddresses {
     reportDamage(this.#database, ['wallet_cold_addresses', index], 'it does not match the descriptor', true);
     this.#database.run('INSERT OR REPLACE INTO wallet_cold_addresses VALUES (?, ?, ?, 1)', script, this.#id, index);
     return script;
+  }
+
+  /** Returns whether the script is one of the current descriptor's, within the gap limit. */
+  owns(script: Uint8Array): boolean {
+    const sql = 'SELECT address_index FROM wallet_cold_addresses WHERE script = ? AND descriptor = ?';
+    const index = this.#database.get<{ address_index: number }>(sql, script, this.#id)?.address_index ?? -1;
+    return index >= 0 && equals(this.#scriptAt(index) ?? new Uint8Array(), script);
   }
 
   wasGiven(script: Uint8Array): boolean {

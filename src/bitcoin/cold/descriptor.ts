@@ -1,12 +1,14 @@
 /** Parses the watch-only output descriptor of the cold wallet (BIP 380, 382, 383, 386 and 389). */
-import { HDKey } from '@scure/bip32';
+import { createBase58check } from '@scure/base';
 import { crypto, opcodes, script } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
 import { p2wpkh, p2wsh } from '../../../machines/commitment/scripts.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { descriptorIn } from '../../common/input/descriptor-text.ts';
+import { ExtendedPublicKey } from '../keys/extended-key.ts';
 import { bitcoinNetwork } from '../wallet/address.ts';
 
 export interface Descriptor {
@@ -62,7 +64,7 @@ export function parseDescriptor(given: string, chainName: string): Descriptor {
   const branches = expressions.map((expression) => branchOf(expression, type ?? 'wsh', chainName));
   return {
     scriptAt(index) {
-      const publicKeys = branches.map((branch) => branch.deriveChild(index).publicKey ?? new Uint8Array());
+      const publicKeys = branches.map((branch) => branch.child(index).publicKey);
       if (type === undefined) return multisig(needed, order === 'multi' ? publicKeys : publicKeys.toSorted(compare));
       const [publicKey = new Uint8Array()] = publicKeys;
       return type === 'tr' ? taproot(publicKey) : p2wpkh(publicKey);
@@ -80,16 +82,16 @@ function whatElse(text: string): string {
 }
 
 /** Returns the parent key of the receive addresses. */
-function branchOf(expression: string, type: string, chainName: string): HDKey {
+function branchOf(expression: string, type: string, chainName: string): ExtendedPublicKey {
   const [, key, path = ''] = KEY.exec(expression) ?? [];
   if (key === undefined)
     throw wrong(
       'each key to be like [fingerprint/path]xpub…/0/*, with 8 hex digits in the fingerprint, and a path such as 84h/0h/0h',
     );
-  return stepsOf(path).reduce((parent, step) => parent.deriveChild(step), extendedKey(key, type, chainName));
+  return stepsOf(path).reduce((parent, step) => parent.child(step), extendedKey(key, type, chainName));
 }
 
-function extendedKey(key: string, type: string, chainName: string): HDKey {
+function extendedKey(key: string, type: string, chainName: string): ExtendedPublicKey {
   const prefix = chainName === 'main' ? 'xpub' : 'tpub';
   const written = key.slice(0, 4);
   const typed = TYPED_KEYS.get(written);
@@ -100,11 +102,24 @@ function extendedKey(key: string, type: string, chainName: string): HDKey {
     throw wrong(`an extended public key that begins with ${prefix}: export the wallet's descriptor, not its key`);
   if (typed !== undefined && typed.type !== type)
     throw wrong(`a ${written} only in ${typed.type}(…), since its wallet watches no other addresses`);
-  const versions = bitcoinNetwork(chainName).bip32;
+  const decoded = decodeKey(key, typed?.version ?? bitcoinNetwork(chainName).bip32.public);
+  if (decoded === undefined) throw wrong(`a valid ${written}, but this one has a typo or is cut short: copy it again`);
+  return decoded;
+}
+
+/** BIP32, "Serialization format". */
+function decodeKey(key: string, version: number): ExtendedPublicKey | undefined {
   try {
-    return HDKey.fromExtendedKey(key, { ...versions, public: typed?.version ?? versions.public });
+    const bytes = createBase58check(sha256).decode(key);
+    const publicKey = bytes.slice(45);
+    const isValid = new DataView(bytes.slice().buffer).getUint32(0) === version && secp256k1.isPublicKey(publicKey);
+    // A master key has neither a parent nor an index.
+    const isMisplaced = bytes[4] === 0 && bytes.subarray(5, 13).some((byte) => byte !== 0);
+    return isValid && bytes.length === 78 && !isMisplaced
+      ? new ExtendedPublicKey(publicKey, bytes.slice(13, 45))
+      : undefined;
   } catch {
-    throw wrong(`a valid ${written}, but this one has a typo or is cut short: copy it again`);
+    return undefined;
   }
 }
 

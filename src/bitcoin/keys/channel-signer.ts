@@ -56,9 +56,10 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
 
   signRemoteCommitment(commitment: RemoteCommitmentToSign): { signature: Uint8Array; htlcSignatures: Uint8Array[] } {
     const signature = secp256k1.sign(commitment.sighash, this.#secrets.funding);
-    if (commitment.htlcSighashes.length === 0) return { signature, htlcSignatures: [] };
+    const { htlcSighashes } = commitment;
+    if (htlcSighashes.length === 0) return { signature, htlcSignatures: [] };
     const htlcKey = derivePrivateKey(this.#secrets.htlc, commitment.perCommitmentPoint);
-    return { signature, htlcSignatures: commitment.htlcSighashes.map((sighash) => secp256k1.sign(sighash, htlcKey)) };
+    return { signature, htlcSignatures: htlcSighashes.map((sighash) => secp256k1.sign(sighash, htlcKey)) };
   }
 
   signLocalCommitment(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array {

@@ -13,6 +13,7 @@ import { ExtendedKey } from './extended-key.ts';
  *     m/9735'/coin'/3'/2'/channel'   the key that signs the payments of an outgoing stream channel
  *     m/9735'/coin'/4'               the Ed25519 secret key of the node's onion service
  *     m/9735'/coin'/12'              the secret from which the keys of BOLT 12 derive
+ *     m/9735'/coin'/13'              the key by which a node recognizes its validating signer
  *
  * 9735 is the port that IANA gave Lightning; coin is 0 on mainnet and 1 elsewhere (SLIP-44). These paths must never
  * change: the funds of existing channels depend on them.
@@ -24,6 +25,7 @@ const BACKUP_BRANCH = 2;
 const STREAM_BRANCH = 3;
 const ONION_SERVICE_BRANCH = 4;
 const OFFER_BRANCH = 12;
+const SIGNER_BRANCH = 13;
 const STREAM_KEYS = { payee: 0, refund: 1, payer: 2 } as const;
 
 /**
@@ -54,6 +56,8 @@ export interface KeyTree {
   readonly backupKey: Uint8Array;
   /** Returns the secret key of the node's onion service. */
   onionServiceKey(): Uint8Array;
+  /** Returns the static key of a validating signer in BOLT 8's handshake. */
+  signerKey(): Uint8Array;
   /** The base secret for deriving the keys of offers and invoice requests. */
   readonly offerSecret: Uint8Array;
   /** The base secret for deriving the payee keys of incoming stream channels. */
@@ -79,6 +83,7 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
     nodeKey: lightning.hardened(NODE_BRANCH).secretKey,
     backupKey: lightning.hardened(BACKUP_BRANCH).secretKey,
     onionServiceKey: () => lightning.hardened(ONION_SERVICE_BRANCH).secretKey,
+    signerKey: () => lightning.hardened(SIGNER_BRANCH).secretKey,
     offerSecret: lightning.hardened(OFFER_BRANCH).secretKey,
     streamPayeeKey: streams.hardened(STREAM_KEYS.payee).secretKey,
     streamRefundPath(channelIndex) {

@@ -45,16 +45,41 @@ export class ExtendedKey {
     return this.#derive(Uint8Array.of(0, ...this.secretKey), HARDENED + checkedIndex(index));
   }
 
+  get publicHalf(): ExtendedPublicKey {
+    return new ExtendedPublicKey(this.#point, this.#chainCode);
+  }
+
   get #point(): Uint8Array {
     return (this.#publicKey ??= secp256k1.publicKey(this.secretKey));
   }
 
   /** Derives a child key (BIP32, "Private parent key → private child key"). */
   #derive(key: Uint8Array, index: number): ExtendedKey {
-    const digest = hmacSha512(this.#chainCode, Uint8Array.of(...key, index >>> 24, index >>> 16, index >>> 8, index));
+    const digest = childDigest(this.#chainCode, key, index);
     return new ExtendedKey(secp256k1.addScalars(this.secretKey, digest.subarray(0, 32)), digest.slice(32));
   }
 }
+
+/** Derives BIP32 public keys. */
+export class ExtendedPublicKey {
+  readonly publicKey: Uint8Array;
+  readonly chainCode: Uint8Array;
+
+  constructor(publicKey: Uint8Array, chainCode: Uint8Array) {
+    this.publicKey = publicKey;
+    this.chainCode = chainCode;
+  }
+
+  /** Derives the child key at `index` (BIP32, "Public parent key → public child key"). */
+  child(index: number): ExtendedPublicKey {
+    const digest = childDigest(this.chainCode, this.publicKey, checkedIndex(index));
+    const tweak = secp256k1.publicKey(digest.subarray(0, 32));
+    return new ExtendedPublicKey(secp256k1.addPoints([this.publicKey, tweak]), digest.slice(32));
+  }
+}
+
+const childDigest = (chainCode: Uint8Array, key: Uint8Array, index: number): Uint8Array =>
+  hmacSha512(chainCode, Uint8Array.of(...key, index >>> 24, index >>> 16, index >>> 8, index));
 
 function checkedIndex(index: number): number {
   if (Number.isInteger(index) && index >= 0 && index < HARDENED) return index;

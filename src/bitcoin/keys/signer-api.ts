@@ -17,6 +17,8 @@ import type { Basepoints } from '../../../machines/commitment/keys.ts';
  * bytes, and signatures use the 64-byte compact format. Methods throw `CryptoError` on malformed input.
  */
 export interface Signer {
+  /** Set if a validating signer holds the keys that move funds. The signatures of those keys are then left blank. */
+  readonly isRemote?: true;
   readonly node: NodeSigner;
   readonly onchain: OnchainSigner;
   readonly backup: BackupCipher;
@@ -199,6 +201,8 @@ export interface OutputSigner {
  * merchant's app can therefore create a new public key for each customer without holding any secret.
  */
 export interface StreamSigner {
+  /** Set if the node has a validating signer. All other members then throw. */
+  readonly isRemote?: true;
   readonly payeePoint: Uint8Array;
   /** Signs a closing transaction as the payee, using the key derived from `payeeSalt`. */
   signClosing(sighash: Uint8Array, payeeSalt: Uint8Array): Uint8Array;
@@ -243,6 +247,8 @@ export interface AddressPath {
 
 /** Signs with the on-chain wallet's keys. */
 export interface OnchainSigner {
+  /** See `Signer.isRemote`. */
+  readonly isRemote?: true;
   publicKey(path: AddressPath): Uint8Array;
   /** Signs the BIP 143 hash of an input (SIGHASH_ALL) with the key at `path`. */
   signInput(sighash: Uint8Array, path: AddressPath): { readonly signature: Uint8Array; readonly publicKey: Uint8Array };

@@ -32,17 +32,24 @@ export type {
 export function createSigner(seed: Uint8Array, network: string, nodeKey?: Uint8Array): Signer {
   const tree = { ...keyTree(seed, network === 'main'), ...(nodeKey && { nodeKey }) };
   return {
-    node: nodeSigner(tree),
+    ...hotSigner(tree),
     onchain: onchainSigner(tree.account),
-    backup: backupCipher(tree.backupKey),
-    log: backupCipher(hmacSha256(fromString('runnel log'), tree.backupKey)),
     streams: streamSigner(tree),
-    offers: offerSigner(tree),
     channel: (channelIndex) => new SeedChannelSigner(channelIndex, tree.channelSecrets(channelIndex)),
   };
 }
 
-function nodeSigner({ nodeKey, onionServiceKey }: KeyTree): NodeSigner {
+/** The secrets that move no funds. A node has them even if a validating signer holds the seed. */
+export type HotKeys = Pick<KeyTree, 'nodeKey' | 'backupKey' | 'onionServiceKey' | 'offerSecret'>;
+
+export const hotSigner = (keys: HotKeys): Pick<Signer, 'node' | 'backup' | 'log' | 'offers'> => ({
+  node: nodeSigner(keys),
+  backup: backupCipher(keys.backupKey),
+  log: backupCipher(hmacSha256(fromString('runnel log'), keys.backupKey)),
+  offers: offerSigner(keys),
+});
+
+function nodeSigner({ nodeKey, onionServiceKey }: HotKeys): NodeSigner {
   const messagePathKey = hmacSha256(fromString('runnel message path'), nodeKey);
   return {
     nodeId: secp256k1.publicKey(nodeKey),

@@ -60,14 +60,17 @@ export function unsignedTransaction(
 export function signInputs(
   transaction: Transaction,
   utxos: readonly (SigningUtxo | undefined)[],
-  signer: Pick<OnchainSigner, 'signInput'>,
+  signer: Pick<OnchainSigner, 'signInput' | 'isRemote'>,
 ): void {
   const sighashes = inputSighashes(transaction);
   for (const [index, utxo] of utxos.entries()) {
     if (utxo === undefined) continue;
     const sighash = sighashes(index, scriptCodeOf(utxo.script), utxo.amountSat);
     const { signature, publicKey } = signer.signInput(sighash, utxo);
-    if (!equals(p2wpkh(publicKey), utxo.script) || !secp256k1.verify(signature, sighash, publicKey))
+    if (
+      !equals(p2wpkh(publicKey), utxo.script) ||
+      !(signer.isRemote || secp256k1.verify(signature, sighash, publicKey))
+    )
       throw new TypeError('the signer made a signature that is not valid');
     transaction.setWitness(index, [toWitnessSignature(signature, SIGHASH_ALL), publicKey]);
   }

@@ -122,6 +122,11 @@ export class Wallet implements SweepWallet {
     this.cold = new ColdAddresses(database, cold);
   }
 
+  /** True if this is a node's view of its validating signer's wallet. */
+  get isWatchOnly(): boolean {
+    return this.#signer.isRemote === true;
+  }
+
   /** Returns a receive address. The address is fresh unless the result has `isReused` set. */
   newAddress(): WalletAddress {
     return this.#write(() => this.#addresses.next(0));
@@ -171,6 +176,21 @@ export class Wallet implements SweepWallet {
 
   owns(script: Uint8Array): boolean {
     return this.#addresses.pathOf(script) !== undefined;
+  }
+
+  /** Returns the address of a segwit script. */
+  addressOf(script: Uint8Array): string {
+    return this.#addresses.addressOf(script);
+  }
+
+  /** Throws `WalletError` `invalid_address`. */
+  scriptOf(address: string): Uint8Array {
+    return addressToScript(address, this.#network);
+  }
+
+  /** Returns true if the transaction is recorded, whether it is confirmed or not. */
+  knows(txid: DisplayTxid): boolean {
+    return this.#store.transaction(txid) !== undefined;
   }
 
   isPaidBy({ outs }: Transaction): boolean {
@@ -298,7 +318,7 @@ export class Wallet implements SweepWallet {
    * `fundTransaction`, plus `invalid_address`.
    */
   buildSend({ address, amountSat, ...request }: SendRequest): FundedTransaction {
-    const script = addressToScript(address, this.#network);
+    const script = this.scriptOf(address);
     if (amountSat !== 'all') return this.fundTransaction({ ...request, outputs: [{ script, amountSat }] });
     return this.fundAll(script, request);
   }

@@ -36,6 +36,14 @@ export const alarmAdvice = {
   /** A peer has broadcast a revoked commitment. */
   peer_cheated:
     'keep the node running until `runnel pending` shows that all outputs are swept, and open no other channel with this peer',
+  /** The node cannot reach its validating signer. */
+  signer_unreachable:
+    'start the signer with `runnel signer run` on its machine, and check signer.address: while the signer is down, nobody enforces the channels on chain',
+  /** The validating signer has refused a request, or would refuse a payment. */
+  signer_refused:
+    'if you meant the node to do this, raise the limit in signer.toml on the machine of the signer and restart the signer; otherwise the node may be compromised: stop it, and see docs/operating/signer.md',
+  /** The validating signer has raised an alarm of its own. */
+  signer_alarm: 'run `runnel signer status` on the machine of the signer',
   /** PostgreSQL is unreachable or unsafe, or its log lacks records, so this daemon cannot run the node. */
   log_unusable:
     'fix the problem that the message names, or wait for PostgreSQL: the node then resumes automatically; on-chain deadlines keep running meanwhile; docs/operating/failover.md says what to do after each kind of failure',

@@ -220,6 +220,7 @@ export const channelData = object<ChannelData>({
   channelType: bytesUpTo(8).optional(),
   isZeroConf: z.literal(true).optional(),
   isJit: z.literal(true).optional(),
+  signing: z.enum(['remote', 'validating']).optional(),
   fundingSatoshis: amount,
   openingFeeratePerKw: count,
   local: sideParameters,

@@ -288,7 +288,12 @@ export class Backups {
 
   #plan(content: BackupContent): RestorePlan {
     const known = numChannelsIn(content) === 0 ? [] : this.#known();
-    return planRestore(content, known, { channel: (index) => this.#keysOf(index) });
+    // A node with a validating signer derives no keys. The signer checks them if it is restored too.
+    return planRestore(
+      content,
+      known,
+      this.#options.signer.isRemote ? undefined : { channel: (index) => this.#keysOf(index) },
+    );
   }
 
   /** Deriving a channel's keys takes several milliseconds, and over a hundred peers may return the same channel. */

@@ -45,8 +45,8 @@ export interface PublicKeys {
 }
 
 /** Plans a restore. Throws `BackupError` `backup_damaged` for channels whose keys do not derive from this seed. */
-export function planRestore(content: BackupContent, known: KnownChannels, signer: PublicKeys): RestorePlan {
-  for (const channel of content.channels) requireOwnKeys(channel, signer);
+export function planRestore(content: BackupContent, known: KnownChannels, signer: PublicKeys | undefined): RestorePlan {
+  if (signer !== undefined) for (const channel of content.channels) requireOwnKeys(channel, signer);
   const isKnown = isAmong(known);
   const isNew = (channel: KnownInBackup): boolean => !isKnown(channel);
   return {

@@ -11,7 +11,7 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
 
 export interface PayoutParts {
-  readonly wallet: Pick<Wallet, 'cold' | 'balance' | 'feeReserve'>;
+  readonly wallet: Pick<Wallet, 'cold' | 'balance' | 'feeReserve' | 'isWatchOnly'>;
   readonly channels: Pick<ChannelManager, 'all'>;
 }
 
@@ -39,6 +39,8 @@ export const coldPayout = (parts: PayoutParts, channel: LiveChannel): Uint8Array
  * not pay for fee bumps.
  */
 function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): boolean {
+  // A validating signer pays every close to the owner's descriptor.
+  if (wallet.isWatchOnly) return false;
   const { confirmedSat, unconfirmedSat } = wallet.balance();
   if (confirmedSat + unconfirmedSat >= wallet.feeReserve().neededSat) return false;
   const mayNeedFees = (each: LiveChannel): boolean =>

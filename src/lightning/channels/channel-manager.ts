@@ -30,7 +30,7 @@ import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../common/runti
 import { StorageError } from '../../common/storage/database.ts';
 import { ChannelFaultError, reasonOf } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
-import { ChannelOutbox, type ChannelEffectHandlers } from './channel-outbox.ts';
+import { ChannelOutbox, type ChannelEffectHandlers, type Effects } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
 import { ChannelTable, type KeysOf } from './channel-table.ts';
 import { checkedSend, eventWhileFrozen } from './checked-send.ts';
@@ -141,6 +141,11 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     return this.#outbox.connectionEnded(nodeId);
   }
 
+  /** See `ChannelOutbox.release`. */
+  release(nodeId: NodeId, messages: readonly Uint8Array[]): void {
+    this.#outbox.release(nodeId, messages);
+  }
+
   get hasFrozen(): boolean {
     return this.#frozen.size > 0;
   }
@@ -158,6 +163,11 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
   /** Returns the first index that no channel has used. */
   get nextIndex(): number {
     return this.#indexes.next;
+  }
+
+  /** Marks all indexes below `next` as used. The next turn stores this. */
+  skipTo(next: number): void {
+    this.#indexes.skipTo(next);
   }
 
   /** Allocates an index for a stream channel. Must be called within a turn. */
@@ -183,14 +193,13 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
    * exist yet. Channel indexes below `nextIndex` are marked as used. Must be called within a turn.
    */
   recover(channels: readonly StaticChannel[], chainHash: Uint8Array, nextIndex: number, turn: Turn): void {
-    const { signer, policy, clock } = this.#options;
-    this.#indexes.skipTo(nextIndex);
+    const { signer, policy } = this.#options;
+    // A validating signer knows exactly which indexes are used.
+    if (!signer.isRemote) this.#indexes.skipTo(nextIndex);
     for (const channel of channels) {
       const { channelIndex } = channel;
       const data = recoveredChannelData(channel, { localNodeId: signer.node.nodeId, chainHash, policy });
-      const live = LiveChannel.create(data, this.#indexes.keysOf(channelIndex), policy, clock.now());
-      this.put(live);
-      this.#touch(live);
+      this.add(data);
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'recover' } });
     }
   }
@@ -213,7 +222,14 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
       localNodeId: signer.node.nodeId,
       publicKeys: keys.channel.publicKeys,
       policy,
+      ...(signer.isRemote && { signing: 'remote' }),
     });
+    return this.add(data, policy, keys);
+  }
+
+  /** Like `create`, for a channel whose index and data the caller has chosen. */
+  add(data: ChannelData, policy = this.#options.policy, keys = this.#indexes.keysOf(data.channelIndex)): LiveChannel {
+    this.#indexes.skipTo(data.channelIndex + 1);
     const live = LiveChannel.create(data, keys, policy, this.#options.clock.now());
     this.put(live);
     this.#touch(live);
@@ -310,11 +326,14 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     const { world } = this.#outbox;
     try {
       if (this.#frozen.has(channel.index)) return this.#stepFrozen(channel, event, turn);
-      const isFirst = this.#touch(channel);
+      if (event.type === 'addHtlc') {
+        const { reference } = event;
+        const refusal = world.interceptor?.refuseOffer?.(channel, event);
+        if (refusal) return this.#outbox.put(channel, { type: 'htlcRefused', reference, ...refusal }, undefined, turn);
+      }
       if (event.type === 'message' && event.message.type === 'revoke_and_ack') world.revoking(channel);
-      const { isInert, effects } = checkedSend(channel, event, bytes, this.#options.clock.now(), world);
-      if (isInert && isFirst) this.#touched.delete(channel);
-      for (const { effect, bytes: message } of effects) this.#outbox.put(channel, effect, message, turn);
+      for (const { effect, bytes: message } of this.#send(channel, event, bytes))
+        this.#outbox.put(channel, effect, message, turn);
     } catch (error) {
       throw this.#freeze(channel, error);
     }
@@ -340,11 +359,18 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     const event = eventWhileFrozen(channel, given);
     if (event === undefined) return;
     if (!succeeds(event.type, () => checkedSend(channel.copy(), event, undefined, clock.now(), world))) return;
-    const isFirst = this.#touch(channel);
-    const { isInert, effects } = checkedSend(channel, event, undefined, clock.now(), world);
-    if (isInert && isFirst) this.#touched.delete(channel);
-    for (const { effect, bytes } of effects)
+    for (const { effect, bytes } of this.#send(channel, event, undefined))
       succeeds(effect.type, () => this.#outbox.put(channel, effect, bytes, turn));
+  }
+
+  /** Sends an event to the statechart, and returns the effects to perform. */
+  #send(channel: LiveChannel, event: ExternalChannelEvent, bytes: Uint8Array | undefined): Effects {
+    const { world } = this.#outbox;
+    const before = channel.data;
+    const isFirst = this.#touch(channel);
+    const { isInert, effects } = checkedSend(channel, event, bytes, this.#options.clock.now(), world);
+    if (isInert && isFirst) this.#touched.delete(channel);
+    return world.interceptor?.intercept(channel, event, before, effects) ?? effects;
   }
 
   #freeze({ index }: LiveChannel, error: unknown): ChannelFaultError {

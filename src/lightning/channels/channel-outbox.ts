@@ -1,7 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
-import type { AnnouncementSignatures } from '../../../machines/channel/data.ts';
+import type { AnnouncementSignatures, ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../../machines/channel/effects.ts';
+import type { AddHtlcCommand, ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { isUndecided } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
@@ -9,7 +10,7 @@ import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import { signedClosing, signedCommitment, signedSimpleClose } from './channel-wire.ts';
-import type { LiveChannel } from './live-channel.ts';
+import type { LiveChannel, Outcome } from './live-channel.ts';
 import { signedSplice } from './splicing/splice-wire.ts';
 
 /**
@@ -48,6 +49,8 @@ export interface ChannelEffectHandlers {
    * channel fails the HTLC. See `forwardViolation`.
    */
   failureViolation?(htlc: HtlcLocation): string | undefined;
+  /** Present on both sides of the link between a node and its validating signer. */
+  readonly interceptor?: ChannelInterceptor | undefined;
   /** Called within the turn when the node abandons a channel. */
   abandoning(channel: LiveChannel): void;
   /**
@@ -56,6 +59,19 @@ export interface ChannelEffectHandlers {
    */
   changed(channel: LiveChannel, before: ChannelStateValue, htlcs: readonly HtlcChange[]): void;
 }
+
+/** Stands between the channels and their outbox. Both methods are called within the turn. */
+export interface ChannelInterceptor {
+  /** Returns why the channel must not offer this HTLC, if there is a reason. */
+  refuseOffer?(
+    channel: LiveChannel,
+    add: AddHtlcCommand,
+  ): { readonly code: string; readonly reason: string } | undefined;
+  /** Sees each event with its effects, and returns the effects that the outbox is to perform. */
+  intercept(channel: LiveChannel, event: ExternalChannelEvent, before: ChannelData, effects: Effects): Effects;
+}
+
+export type Effects = Outcome['effects'];
 
 const notices: ReadonlySet<string> = new Set([
   'htlcReceived',
@@ -185,6 +201,11 @@ export class ChannelOutbox {
       this.#disconnected.add(nodeId);
       if (this.#pendingDisconnects.get(nodeId) === end) this.#pendingDisconnects.delete(nodeId);
     };
+  }
+
+  /** Sends messages that an interceptor has held back, unless the connection has ended since. */
+  release(nodeId: NodeId, messages: readonly Uint8Array[]): void {
+    if (!this.#pendingDisconnects.has(nodeId)) this.world.send(nodeId, messages);
   }
 
   wasDisconnectedInTurn(nodeId: NodeId): boolean {

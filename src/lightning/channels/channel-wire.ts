@@ -15,6 +15,7 @@ import {
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { commitmentSighash, completeCommitment, htlcSighash } from '../../../machines/commitment/signatures.ts';
 import { channelAnnouncementHash } from '../../../protocols/gossip/channel-announcement.ts';
+import { once } from '../../../protocols/once.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
 import type { ChannelSigner, NodeSigner, OutputSigner } from '../../bitcoin/keys/signer-api.ts';
 import { spliceSignaturesMessage, type SpliceKeys } from './splicing/splice-wire.ts';
@@ -34,13 +35,33 @@ export interface WireKeys {
   readonly onchain: SpliceKeys['onchain'];
 }
 
+/** Stands in the place of a signature that a validating signer has yet to make. */
+export const BLANK_SIGNATURE: Uint8Array = new Uint8Array(64).fill(1);
+
+/** Returns keys that leave the signatures and the revocation secrets of a channel blank. */
+export const blankKeys = (perCommitmentPoint: (commitmentNumber: number) => Uint8Array): WireKeys['channel'] => ({
+  perCommitmentPoint,
+  perCommitmentSecret: () => new Uint8Array(32),
+  signRemoteCommitment: () => ({ signature: BLANK_SIGNATURE, htlcSignatures: [] }),
+  signMutualClose: () => BLANK_SIGNATURE,
+  signSplice: () => BLANK_SIGNATURE,
+  signChannelAnnouncement: () => BLANK_SIGNATURE,
+});
+
 /**
  * Returns the wire message for an effect, or undefined if the effect sends no message. The signer fills in signatures,
  * revocation secrets and per-commitment points. Signatures are deterministic, so the same effect produces the same
  * bytes after a restart.
+ *
+ * If a validating signer holds the keys, the result is a blank message for the journal. The signer calls this function
+ * with the real keys, and the node sends the signer's message instead.
  */
-export function wireMessage(effect: ChannelEffect, data: ChannelData, keys: WireKeys): Message | undefined {
+export function wireMessage(effect: ChannelEffect, data: ChannelData, given: WireKeys): Message | undefined {
   const channelId = channelIdOf(data);
+  const keys =
+    data.signing === 'remote'
+      ? { ...given, channel: blankKeys((number) => given.channel.perCommitmentPoint(number)) }
+      : given;
   switch (effect.type) {
     case 'send':
     case 'sendReestablish':
@@ -108,11 +129,16 @@ function signedMessage(
   data: ChannelData,
   keys: WireKeys,
 ): Message {
-  const built = buildCommitment(parameters, commitmentNumber, derived, spec);
+  // Build the commitment only if the keys ask for its sighashes, which blank keys do not.
+  const built = once(() => buildCommitment(parameters, commitmentNumber, derived, spec));
   const { signature, htlcSignatures } = keys.channel.signRemoteCommitment({
-    sighash: commitmentSighash(built),
     perCommitmentPoint,
-    htlcSighashes: built.htlcs.map((_, index) => htlcSighash(built, index, 'remote')),
+    get sighash() {
+      return commitmentSighash(built());
+    },
+    get htlcSighashes() {
+      return built().htlcs.map((_, index) => htlcSighash(built(), index, 'remote'));
+    },
   });
   if (type === 'funding_created') {
     const { txid, outputIndex } = fundingOf(negotiated(data));

@@ -37,20 +37,22 @@ export function repeatedSignature(
   return { type: 'sendSigned', message: 'commitment_signed', commitment: remoteCommitment(negotiated(data), htlcs) };
 }
 
+/** Returns how many of our revocation secrets the journal has. It has none if a validating signer holds the keys. */
+export const journaledSecrets = ({ signing, localCommitmentNumber }: ChannelData): number =>
+  signing === 'remote' ? 0 : localCommitmentNumber;
+
 /**
  * Throws unless each side's store of revocation secrets has exactly the expected indexes. The expected indexes depend
  * on how many commitments that side has revoked. The secrets themselves are verified when later journal entries are
  * replayed.
  */
-export function expectSecretsInPlace(
-  { localCommitmentNumber, remoteRevocations, remoteSecrets }: ChannelData,
-  revokedSecrets: SecretStore,
-): void {
+export function expectSecretsInPlace(data: ChannelData, revokedSecrets: SecretStore): void {
+  const { remoteRevocations, remoteSecrets } = data;
   const isInPlace = (store: SecretStore, count: number): boolean => {
     const due = secretStoreOf(count, () => new Uint8Array(32));
     return store.length === due.length && due.every(({ index }, position) => store[position]?.index === index);
   };
-  if (isInPlace(revokedSecrets, localCommitmentNumber) && isInPlace(remoteSecrets, remoteRevocations)) return;
+  if (isInPlace(revokedSecrets, journaledSecrets(data)) && isInPlace(remoteSecrets, remoteRevocations)) return;
   throw new ReplayError("the checkpoint's secrets do not match the revoked commitments");
 }
 

@@ -37,7 +37,7 @@ import type { DisplayTxid, NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { PaidTransaction } from '../../bitcoin/wallet/types.ts';
 import { signedCommitment, signedMutualClose, wireMessage, type ChannelKeys } from './channel-wire.ts';
-import { pointsOf, repeatedSignature } from './checkpoint.ts';
+import { journaledSecrets, pointsOf, repeatedSignature } from './checkpoint.ts';
 import { eventWith, journalWire, snapshotWith } from './journal-digests.ts';
 import {
   changedRegions,
@@ -400,7 +400,7 @@ export class LiveChannel {
       previous: this.#head.hash,
       snapshot: snapshotWith(snapshotOf(this.#actor)),
       policy: this.#policy,
-      revokedSecrets: secretStoreOf(latest, (number) => channel.perCommitmentSecret(number, latest)),
+      revokedSecrets: secretStoreOf(journaledSecrets(data), (number) => channel.perCommitmentSecret(number, latest)),
     };
     const signed = message === undefined ? [] : [encodeMessage(message)];
     const points = pointsOf(data, (number) => channel.perCommitmentPoint(number));

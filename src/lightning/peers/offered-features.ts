@@ -6,6 +6,7 @@ import {
   featureBits,
   FEATURES,
 } from '../../../protocols/wire/features.ts';
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { relaysZeroFee, type RelayOptions } from '../chain/zero-fee-relay.ts';
 import type { LightningOptions } from '../options.ts';
 
@@ -55,9 +56,13 @@ export function asChosen(
     LightningOptions,
     'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding' | 'opensZeroFee' | 'refusesZeroFee'
   > &
-    RelayOptions,
+    RelayOptions & { readonly signer?: Pick<Signer, 'isRemote'> },
 ): Uint8Array {
-  const isOff = (bit: number): boolean => options.legacyClose === true && bit === FEATURES.option_simple_close.bit + 1;
+  const off = [
+    ...(options.legacyClose === true ? [FEATURES.option_simple_close] : []),
+    ...(options.signer?.isRemote ? [FEATURES.option_splice, FEATURES.option_quiesce, FEATURES.option_zeroconf] : []),
+  ];
+  const isOff = (bit: number): boolean => off.some((feature) => bit === feature.bit + 1);
   const bits = featureBits(withLargeChannels(features, options.channelPolicy)).filter((bit) => !isOff(bit));
   // bLIP 50, "Lightning Feature Bit": only providers set this bit.
   if (options.isProvider === true) bits.push(FEATURES.option_supports_lsps.bit + 1);

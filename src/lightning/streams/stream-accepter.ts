@@ -40,7 +40,7 @@ export interface StreamOffer {
 export interface StreamAccepterOptions {
   readonly streams: Streams;
   readonly channels: Pick<ChannelManager, 'takeIndex'>;
-  readonly signer: Pick<StreamSigner, 'payeePoint'>;
+  readonly signer: Pick<StreamSigner, 'payeePoint' | 'isRemote'>;
   readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly clock: Clock;
@@ -81,6 +81,11 @@ export class StreamAccepter {
    * error before a payer locks funds in a channel.
    */
   get refusal(): StreamError | undefined {
+    if (this.#options.signer.isRemote)
+      return new StreamError(
+        'stream_terms',
+        'a node with a validating signer accepts no stream channels: pay by invoice',
+      );
     if (this.#options.chain.light === undefined) return undefined;
     const why = 'a light node accepts no stream channels, since it cannot check that their funding output is unspent';
     return new StreamError('stream_terms', `${why}: pay by invoice, or run the payee with --chain-backend bitcoind`);

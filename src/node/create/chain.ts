@@ -25,6 +25,7 @@ import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve, type FeeReserveOptions } from '../../lightning/fees/fee-reserve.ts';
 import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
+import { overriding } from '../gate/overriding.ts';
 
 /**
  * Creates the on-chain components. When the `stopping` signal is aborted, all calls that are waiting for the chain
@@ -118,7 +119,8 @@ export function createChain(
       sweepScript: (channel) => coldPayout({ wallet, channels }, channel),
       hasFeeReserve: () => reserve.isFunded(),
       canRelayCommitment: ({ data }) => canRelayCommitment(options, data),
-      sweeper,
+      // A validating signer makes the claims. The node only watches their outcome.
+      sweeper: signer.isRemote ? overriding(sweeper, { update: () => Promise.resolve() }) : sweeper,
       alarms,
       logger,
       blockHeight: () => feed.height,

@@ -43,7 +43,7 @@ type Earlier = ChannelParts &
   StreamRows &
   ChainParts &
   Pick<CoreParts, 'nodeId' | 'dispatcher' | 'risk'> &
-  Pick<ChannelAccepterOptions, 'isJit'> & { readonly isOwnLsp: (nodeId: NodeId) => boolean };
+  Pick<ChannelAccepterOptions, 'isJit' | 'refuseChannels'> & { readonly isOwnLsp: (nodeId: NodeId) => boolean };
 
 export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
   const { database, clock, chainHash, network, logger, randomBytes, peerTiming, feeUpdateRate, weights } = options;
@@ -136,6 +136,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     chainHash,
     featuresWith: (nodeId: NodeId) => peers.channelFeatures(nodeId),
+    refuseChannels: earlier.refuseChannels,
     newScript: () => closingScript.current(),
     newAlias: () => newAlias(channels, randomBytes),
     blockHeight: () => feed.height,

@@ -10,6 +10,7 @@ import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { PaymentService } from '../../lightning/payments/payment-service.ts';
 import type { Orders } from '../../lightning/payments/receiving/orders.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+import type { PaymentSenderOptions } from '../../lightning/payments/sending/sender-options.ts';
 import { channelDirectory } from '../../lightning/payments/switch/channel-directory.ts';
 
 type Earlier = ChannelParts &
@@ -17,7 +18,7 @@ type Earlier = ChannelParts &
   NetworkParts &
   Pick<CoreParts, 'nodeId' | 'dispatcher' | 'tokens' | 'streams' | 'moneyFeed' | 'slots' | 'risk'> & {
     readonly orders: () => Orders;
-  };
+  } & Pick<PaymentSenderOptions, 'refusePayment'>;
 
 /** These migrations read both the channel tables and the payment tables, so those tables must be migrated first. */
 export const booksMigrations: readonly Migration[] = [
@@ -70,6 +71,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
   const payments: PaymentService = new PaymentService({
     database,
     tokens,
+    refusePayment: earlier.refusePayment,
     jit: () => slots.jit,
     lockedSince: (tokenId, sinceMs) => streams.lockedSince(tokenId, sinceMs),
     clock,

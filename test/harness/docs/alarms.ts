@@ -8,6 +8,7 @@ const topics = [
   'Backups',
   'Stream channels',
   'Watchtowers',
+  'The validating signer',
   'The chain backend',
   'Tor',
   'Exchange rates',
@@ -36,6 +37,22 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     meaning:
       'The wallet has less in confirmed UTXOs than it needs for the fees of force closes, or the node has rejected an HTLC for that reason in the last 24 hours. The node accepts at most `channel.max_unbacked_sat` in HTLCs that it could not enforce.',
     see: feeReserve,
+  },
+  signer_unreachable: {
+    topic: 'The validating signer',
+    meaning:
+      'The node has not reached its signer for 10 seconds. It holds the messages that need a signature, and fails new payments.',
+    see: '[when the signer is unreachable](../operating/signer.md#when-one-side-is-down)',
+  },
+  signer_refused: {
+    topic: 'The validating signer',
+    meaning: 'A rule of the signer has stopped a payment or a step of a channel. The message names the rule.',
+    see: '[the rules](../operating/signer.md#the-rules)',
+  },
+  signer_alarm: {
+    topic: 'The validating signer',
+    meaning: 'The signer has raised an alarm on its own machine, and the node repeats it.',
+    see: '[the validating signer](../operating/signer.md)',
   },
   cold_waiting: {
     topic: 'Fees and transactions',

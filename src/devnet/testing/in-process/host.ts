@@ -25,6 +25,8 @@ export interface HostOptions {
   readonly simulation?: Pick<MeshOptions, 'minDelayMs' | 'maxDelayMs' | 'isStrict' | 'hasBlockNotices' | 'mempool'>;
   /** Changes what a node's settings cannot. */
   readonly adjust?: (options: MeshNode['options']) => MeshNode['options'];
+  /** Called with each new node and the words of its seed, before it starts. */
+  readonly prepare?: (simulation: Mesh, node: MeshNode, words: string) => void;
   /** Makes the stand-ins of a mesh with a graph. */
   readonly standIns?: ((host: MeshHost) => HostedStandIns) | undefined;
 }
@@ -249,6 +251,7 @@ export class MeshHost {
     const { settings, words } = identity;
     const node = this.simulation.add(settings.name, signerOfWords(words, this.standIns?.nodeKeyOf(settings)));
     node.options = this.#optionsOf(settings, node);
+    this.#options.prepare?.(this.simulation, node, words);
     this.#member(node.name, this.#allNames).become(identity, node.nodeId);
     return node;
   }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { integer } from '../../../api/fields.ts';
 import { parseMilliseconds } from '../../../common/input/durations.ts';
-import { asWritten, fields, shortOrLong, withAnchors } from '../../topology/fields.ts';
+import { asWritten, fields, nodeName, shortOrLong, withAnchors } from '../../topology/fields.ts';
 import { topologySchema, type TopologyInput } from '../../topology/topology.ts';
 import type { Seeded } from '../seeded.ts';
 import type { TestMesh } from '../test-mesh.ts';
@@ -95,6 +95,8 @@ export const scenarioFields = withAnchors(
   fields('a scenario', {
     description: z.string().optional(),
     topology: shortOrLong(isFunction, code<(random: Seeded) => TopologyInput>(), topologySchema),
+    /** In one process, these nodes leave their keys to validating signers. */
+    signers: z.array(nodeName).default([]),
     /** These steps come first, in their order. */
     steps: shortOrLong(isFunction, code<(dice: Dice) => z.input<typeof givenSteps>>(), givenSteps).default([]),
     /** The seed draws `length` more steps from these two, by their weights. */

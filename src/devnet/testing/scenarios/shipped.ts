@@ -18,7 +18,7 @@ const pair = { nodes: quick('alice', 'bob') };
 /** The first effects after a step belong to the work that the step has begun. */
 const soon = { effect: { oneOf: [1, 2, 2, 3, 3, 4, 6, 10] } };
 
-export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
+const plainScenarios: Readonly<Record<string, ScenarioInput>> = {
   crashes: {
     description: 'Payments while nodes are killed at any effect, commits fail, disks are slow and clocks are wrong',
     topology: line,
@@ -184,6 +184,21 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
     maxDelayMs: [2, 20, 200],
     finalityBlocks: 6,
   },
+};
+
+/** Returns a scenario with validating signers, which are killed too. */
+function withSigners(name: string, ...signers: string[]): Record<string, ScenarioInput> {
+  const scenario = plainScenarios[name] as ScenarioInput;
+  const description = `The scenario ${name}, in which ${signers.join(' and ')} have validating signers`;
+  const faults = { ...scenario.faults, killSigner: 10, start: 20 };
+  return { [`signer-${name}`]: { ...scenario, description, signers, faults } };
+}
+
+export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
+  ...plainScenarios,
+  ...withSigners('crashes', 'alice', 'bob'),
+  ...withSigners('openings', 'alice', 'bob'),
+  ...withSigners('closes', 'bob', 'carol'),
   ...hostileScenarios,
   ...jammingScenarios,
 };

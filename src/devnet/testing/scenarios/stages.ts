@@ -1,11 +1,13 @@
 /** Starts the mesh of one run, in this process or as processes. */
 import { ApiError } from '../../../api/errors.ts';
+import { seedFromMnemonic } from '../../../bitcoin/keys/mnemonic.ts';
 import { nodeApi, type Node } from '../../../features/all/node.ts';
 import type { MeshHost } from '../in-process/host.ts';
 import { startInProcess } from '../in-process/mesh.ts';
 import { MeshError } from '../mesh-error.ts';
 import { START_MS } from '../simulated/chain.ts';
 import type { MeshNode } from '../simulated/node.ts';
+import { MeshSigner } from '../simulated/validating-signer.ts';
 import type { Plan } from './plan.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage, StepApi } from './step.ts';
@@ -20,7 +22,7 @@ export interface RunningStage extends Stage {
 /** Many checkpoints are made, each of which must follow from the journal before it. */
 const JOURNAL_LIMITS = { checkpointEntries: 12, keepEntries: 0 };
 
-export async function stageInProcess({ finalityBlocks }: Scenario, plan: Plan): Promise<RunningStage> {
+export async function stageInProcess({ finalityBlocks, signers }: Scenario, plan: Plan): Promise<RunningStage> {
   const adjust = ({ channelPolicy, ...options }: MeshNode['options']): MeshNode['options'] => ({
     ...options,
     journalLimits: JOURNAL_LIMITS,
@@ -37,6 +39,9 @@ export async function stageInProcess({ finalityBlocks }: Scenario, plan: Plan): 
     date: START_MS,
     simulation: { minDelayMs: 1, maxDelayMs: plan.maxDelayMs, isStrict: true },
     adjust,
+    prepare(simulation, node, words) {
+      if (signers.includes(node.name)) MeshSigner.of(simulation, node, {}, seedFromMnemonic(words));
+    },
   });
   const apis = new WeakMap<Node, StepApi>();
   const api = (name: string): StepApi => {
@@ -50,7 +55,10 @@ export async function stageInProcess({ finalityBlocks }: Scenario, plan: Plan): 
     mesh,
     host,
     api,
-    start: async (name) => host.simulated(name).start(),
+    async start(name) {
+      host.simulated(name).validatingSigner?.start();
+      host.simulated(name).start();
+    },
     connect: async (name, peer) => void (await api(name).connect({ nodeId: mesh.node(peer).nodeId })),
     simulated: (name) => host.simulated(name),
     nowMs: () => host.simulation.clock.now(),

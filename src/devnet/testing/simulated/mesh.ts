@@ -148,9 +148,10 @@ export class Mesh {
     this.#nodes = nodes.map((name) => new MeshNode(name, this.world, this.random.fork(name)));
   }
 
-  /** Returns a mesh whose nodes run and have coins. */
-  static async create(options: MeshOptions): Promise<Mesh> {
+  /** Returns a mesh whose nodes run and have coins. `prepare` is called before they start. */
+  static async create(options: MeshOptions, prepare?: (mesh: Mesh) => void): Promise<Mesh> {
     const mesh = new Mesh(options);
+    prepare?.(mesh);
     for (const [name, trusted] of Object.entries(options.trusts ?? {}))
       mesh.named(name).zeroConfPeers = trusted.map((peer) => mesh.named(peer).nodeId);
     for (const node of mesh.nodes) {
@@ -160,6 +161,7 @@ export class Mesh {
       node.start();
     }
     await mesh.runFor(100);
+    if (prepare !== undefined) await mesh.until('all have started', () => mesh.nodes.every(({ isReady }) => isReady));
     const scripts = mesh.nodes.flatMap(({ node }) =>
       Array.from({ length: COINS_PER_NODE }, () => node.wallet.newAddress().script),
     );
@@ -260,7 +262,7 @@ export class Mesh {
   /** Heals every link and starts every node that is down. */
   mend(): void {
     this.links.heal();
-    for (const node of this.nodes) {
+    for (const node of [...this.nodes, ...this.nodes.flatMap(({ validatingSigner }) => validatingSigner ?? [])]) {
       node.spare();
       node.start();
     }

@@ -51,6 +51,8 @@ export const MESH_POLICY = { ...defaultPolicy, minimumDepth: 1, reasonableDepth:
 /** Simulates one node through all its processes. Its fields stand for the data folder and the settings. */
 export class MeshNode extends MeshProgram<Node> {
   readonly nodeId: NodeId;
+  /** All keys of the seed, even if the node's processes leave them to a validating signer. */
+  readonly keys: Signer;
   /** The next process has these options in place of the simulation's. */
   options: Partial<NodeOptions> = {};
   /** The next process restores this. */
@@ -67,8 +69,10 @@ export class MeshNode extends MeshProgram<Node> {
   opensZeroFee = false;
   /** Decides for each message that leaves whether it is lost. */
   loses: (type: string, to: NodeId) => boolean = () => false;
+  validatingSigner: MeshProgram<unknown> | undefined;
+  /** Changes the options of each process last. `MeshSigner` uses it to take the node's keys away. */
+  adapt: (options: NodeOptions, process: MeshProcess) => NodeOptions = (options) => options;
   readonly #world: MeshWorld;
-  readonly #signer: Signer;
   #database: Database | undefined;
   #backup: string | (() => string) | undefined;
   #conduct: Conduct | undefined;
@@ -79,8 +83,8 @@ export class MeshNode extends MeshProgram<Node> {
   constructor(name: string, world: MeshWorld, random: Seeded, signer = signerOf(name)) {
     super(name, world, random);
     this.#world = world;
-    this.#signer = signer;
-    this.nodeId = hexOf(this.#signer.node.nodeId);
+    this.keys = signer;
+    this.nodeId = hexOf(this.keys.node.nodeId);
   }
 
   get database(): Database {
@@ -158,12 +162,12 @@ export class MeshNode extends MeshProgram<Node> {
     const { hub, towers, signatures, problem, isStrict } = this.#world;
     const { name } = this;
     const database = this.#databaseIn(process);
-    const node: Node = createNode({
+    const options: NodeOptions = {
       version: VERSION,
       loadScriptVerifier,
       ...this.surroundings(process),
       database,
-      signer: this.#signer,
+      signer: this.keys,
       chain: this.chainOf(process, database, (reason) => node.chainAlarms.away(reason?.message)),
       hasClusterMempool: () => this.#world.chain.embedded.mempool.kind === 'cluster',
       chainName: 'regtest',
@@ -192,7 +196,8 @@ export class MeshNode extends MeshProgram<Node> {
       },
       ...(this.recovery && { recovery: this.recovery }),
       ...this.options,
-    });
+    };
+    const node: Node = createNode(this.adapt(options, process));
     return node;
   }
 

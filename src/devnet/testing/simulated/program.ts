@@ -339,10 +339,10 @@ export abstract class MeshProgram<Running> {
 /** A test throws this into a program, which may log it as an error. */
 export class InjectedFault extends Error {}
 
-/** A node works as it should if it reports an injected fault, or that it refuses to be jammed. */
+/** A node works as it should if it reports an injected fault, a killed signer, or that it refuses to be jammed. */
 function isMeant(fields: unknown): boolean {
   const { alarm, err } = (fields ?? {}) as { alarm?: unknown; err?: unknown };
-  return alarm === 'channel_jammed' || err instanceof InjectedFault;
+  return alarm === 'channel_jammed' || alarm === 'signer_unreachable' || err instanceof InjectedFault;
 }
 
 function describe(fields: unknown): string {

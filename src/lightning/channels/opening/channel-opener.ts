@@ -74,6 +74,8 @@ export interface ChannelOpenerOptions {
   readonly fund: (requests: ReadonlyMap<number, FundRequest>, choice?: UtxoChoice) => void;
   /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
+  /** See `ChannelAccepterOptions.refuseChannels`. */
+  readonly refuseChannels?: (count: number) => string | undefined;
   readonly newAlias: () => bigint;
   readonly blockHeight: () => number;
   /** Returns our feerate estimate in sat/kw. The limits on commitment feerates are based on this estimate. */
@@ -172,6 +174,8 @@ export class ChannelOpener {
   begin(requests: readonly OpenRequest[], turn: Turn, caller: OpenCaller): readonly LiveChannel[] {
     const offline = requests.flatMap(({ nodeId }) => (this.#options.peers.isUp(nodeId) ? [] : [nodeId]));
     if (offline.length > 0) throw offlineError(offline);
+    const refusal = this.#options.refuseChannels?.(requests.length);
+    if (refusal !== undefined) throw new OpenError('open_failed', refusal);
     const channels = requests.map((request) => this.#create(request));
     this.#begin(channels, caller);
     for (const [position, channel] of channels.entries()) {

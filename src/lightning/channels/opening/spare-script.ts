@@ -5,15 +5,17 @@ import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
  * attacker could use up the wallet's addresses with failed opens.
  */
 export class SpareScript {
-  readonly #wallet: Pick<Wallet, 'newAddress'>;
+  readonly #wallet: Pick<Wallet, 'newAddress' | 'cold' | 'isWatchOnly'>;
   #script: Uint8Array | undefined;
 
-  constructor(wallet: Pick<Wallet, 'newAddress'>) {
+  constructor(wallet: Pick<Wallet, 'newAddress' | 'cold' | 'isWatchOnly'>) {
     this.#wallet = wallet;
   }
 
   current(): Uint8Array {
-    this.#script ??= this.#wallet.newAddress().script;
+    // A validating signer accepts only the owner's descriptor. When a close begins, `coldPayout` reserves an address.
+    const cold = this.#wallet.isWatchOnly ? this.#wallet.cold.next() : undefined;
+    this.#script ??= (cold ?? this.#wallet.newAddress()).script;
     return this.#script;
   }
 

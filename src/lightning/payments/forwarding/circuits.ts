@@ -39,6 +39,13 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 
 const REFERENCE = 'forward/';
 
+/** Returns the incoming HTLC of the forward that gave this reference to `addHtlc`, or undefined for a payment. */
+export function incomingOfReference(reference: string): HtlcLocation | undefined {
+  if (!reference.startsWith(REFERENCE)) return undefined;
+  const [channelIndex, id = ''] = reference.slice(REFERENCE.length).split('/');
+  return { channelIndex: Number(channelIndex), id: BigInt(id) };
+}
+
 /**
  * Manages the unfinished circuits. A circuit links the incoming and outgoing HTLCs of a forward. There can be no more
  * circuits than there are HTLCs in our channels.

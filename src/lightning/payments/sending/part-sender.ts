@@ -85,7 +85,13 @@ export class PartSender {
   refused(reference: string, code: string, reason: string): boolean {
     const found = this.#live.byReference(reference);
     if (found === undefined) return false;
-    this.#failed(found, notSent(found.part.route, code, reason));
+    const report = notSent(found.part.route, code, reason);
+    // A validating signer's limit and its absence apply to every route.
+    if (code !== 'signer_limit' && code !== 'signer_unreachable') this.#failed(found, report);
+    else {
+      this.#busy.ended(found, report.outcome);
+      this.#notSent(found, { code, message: reason });
+    }
     return true;
   }
 

@@ -1,6 +1,7 @@
 import { outstanding } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentEffect, PaymentEvent, PaymentPart } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
 import { Budgets } from '../budgets/budgets.ts';
 import { stillInFlight } from '../errors.ts';
@@ -87,6 +88,8 @@ export class PaymentSender {
     const payment = this.#create(plan);
     if (payment === undefined) return;
     this.budgets.check(payment);
+    const refusal = this.#options.refusePayment?.(payment.actor.data.amountMsat);
+    if (refusal !== undefined) throw new RunnelError(refusal.code, refusal.reason);
     if (purchase !== undefined) {
       this.budgets.checkPurchase(payment, purchase);
       this.#options.purchases.begin(payment, purchase);

@@ -1,3 +1,4 @@
+import type { Msat } from '../../../../protocols/units.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import type { Spenders } from '../budgets/budget.ts';
 import type { BudgetsOptions } from '../budgets/budgets.ts';
@@ -14,6 +15,10 @@ export interface PaymentSenderOptions extends RouteSources {
   readonly tokens: Spenders;
   readonly purchases: Purchases;
   readonly lockedSince: BudgetsOptions['lockedSince'];
+  /** Returns why the node's validating signer would not sign a payment of this amount, if there is a reason. */
+  readonly refusePayment?:
+    | ((amountMsat: Msat) => { readonly code: string; readonly reason: string } | undefined)
+    | undefined;
   readonly currentTurn: CurrentTurn;
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a separate turn. */

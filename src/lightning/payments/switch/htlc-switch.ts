@@ -33,7 +33,7 @@ import { OnionReplayLog } from './onion-replay-log.ts';
 export interface HtlcSwitchOptions
   extends
     Omit<InvoiceMakerOptions, 'signer'>,
-    Pick<PaymentSenderOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading'>,
+    Pick<PaymentSenderOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading' | 'refusePayment'>,
     Pick<InvoiceRegistryOptions, 'onSettled' | 'onMoney' | 'jit'>,
     Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'> {
   readonly stores: PaymentStores;

@@ -42,6 +42,16 @@ export const nodeFaultSteps = {
     needsOneProcess: true,
     run: (stage, { node, effect }) => stage.simulated(node).crashAfter(effect),
   }),
+  killSigner: stepKind({
+    schema: fields("a kill of a node's signer", { node: nodeName, effect: integer(0, 1_000_000) }),
+    draw: (dice) => ({ ...anyNode(dice), effect: dice.random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]) }),
+    needsOneProcess: true,
+    run(stage, { node, effect }) {
+      const { validatingSigner } = stage.simulated(node);
+      if (effect === 0) validatingSigner?.crash();
+      else validatingSigner?.crashAfter(effect);
+    },
+  }),
   failCommit: stepKind({
     schema: fields('a failing commit', { node: nodeName, commit: integer(1, 1_000_000), diskFull: z.boolean() }),
     draw: (dice) => ({ ...anyNode(dice), commit: dice.random.between(1, 20), diskFull: dice.random.chance(30) }),

@@ -33,7 +33,7 @@ const nameOf = (end: ChannelEnd): string => `the journal of ${endName(end)}`;
 
 /** The lines of its audit file from an entry on. */
 function linesOf({ node, index, snapshot }: ChannelEnd, from: number): string[] {
-  return auditLines(node.node.channelStore.journal(index, from, ALL.limit), snapshot.data, node.node.options.signer);
+  return auditLines(node.node.channelStore.journal(index, from, ALL.limit), snapshot.data, node.keys);
 }
 
 /** The journal gives the row and the HTLCs on disk. */

@@ -8,6 +8,8 @@ export interface Coin {
   readonly amountSat: bigint;
   /** This node's wallet has the script. */
   readonly owner: MeshNode | undefined;
+  /** The owner's cold wallet has the script, so the node's balance does not count it. */
+  readonly isCold: boolean;
   readonly madeBy: Transfer;
   spentBy?: Transfer;
 }
@@ -29,7 +31,7 @@ export class Ledger {
       if (!owners.has(key))
         owners.set(
           key,
-          nodes.find(({ node }) => node.wallet.owns(script)),
+          nodes.find(({ node }) => node.wallet.owns(script) || node.wallet.cold.owns(script)),
         );
       return owners.get(key);
     };
@@ -49,8 +51,11 @@ export class Ledger {
     const inputs = ins.flatMap(({ hash, index }) => this.coin(hash, index) ?? []);
     const transfer: Transfer = { txid, inputs, outputs: [] };
     for (const coin of inputs) coin.spentBy = transfer;
-    for (const { script, value } of outs)
-      transfer.outputs.push({ amountSat: value, owner: ownerOf(script), madeBy: transfer });
+    for (const { script, value } of outs) {
+      const owner = ownerOf(script);
+      const isCold = owner?.node.wallet.owns(script) === false;
+      transfer.outputs.push({ amountSat: value, owner, isCold, madeBy: transfer });
+    }
     this.#transfers.set(txid, transfer);
   }
 }

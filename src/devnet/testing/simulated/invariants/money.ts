@@ -113,7 +113,7 @@ function firstShareMsat(end: ChannelEnd): bigint {
 function walletFaults(node: MeshNode, coins: readonly Coin[]): string[] {
   const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = node.node.wallet.balance({ withFrozen: true });
   const actualSat = confirmedSat + unconfirmedSat + reservedSat + immatureSat;
-  const expectedSat = totalSat(coins.filter(({ owner, spentBy }) => owner === node && spentBy === undefined));
+  const expectedSat = totalSat(coins.filter(({ owner, isCold, spentBy }) => owner === node && !isCold && !spentBy));
   return actualSat === expectedSat
     ? []
     : [`${node.name}'s wallet counts ${actualSat} sat, and the chain has ${expectedSat} for it`];

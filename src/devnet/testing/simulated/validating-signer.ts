@@ -1,0 +1,134 @@
+import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
+import { CHAIN_HASHES } from '../../../bitcoin/chain/chain-hashes.ts';
+import { parseDescriptor } from '../../../bitcoin/cold/descriptor.ts';
+import { keyTree } from '../../../bitcoin/keys/derivation.ts';
+import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import { RemoteKeys } from '../../../features/signer/node/keys.ts';
+import { withRemoteSigner } from '../../../features/signer/node/options.ts';
+import { highestIndexAt } from '../../../features/signer/opening.ts';
+import { DESCRIPTOR_GAP, pairingOf, staticKeyOf } from '../../../features/signer/pairing.ts';
+import { defaultSignerPolicy, type Rule, type SignerPolicy } from '../../../features/signer/rules.ts';
+import { serveSigner } from '../../../features/signer/server.ts';
+import { SignerStore } from '../../../features/signer/store.ts';
+import { ValidatingSigner, type ValidatingSignerOptions } from '../../../features/signer/validating-signer.ts';
+import type { Mesh } from './mesh.ts';
+import { MESH_POLICY, type MeshNode } from './node.ts';
+import { account } from './outside-wallet.ts';
+import type { MeshProcess } from './process.ts';
+import { MeshProgram, type Launched } from './program.ts';
+import { seedOf, signerOf } from './signers.ts';
+
+/** Limits that honest nodes of a simulation do not reach. */
+export const MESH_SIGNER_POLICY: SignerPolicy = {
+  ...defaultSignerPolicy,
+  dailyLimitSat: 1_000_000_000n,
+  dailyFeeLimitSat: 10_000_000n,
+  dailyChannels: 1_000,
+  minToSelfDelay: 1,
+  minDepth: MESH_POLICY.minimumDepth,
+};
+
+/** Returns the descriptor of a simulated owner's own wallet. */
+export const descriptorOf = (name: string): string =>
+  `wpkh(${account.publicExtendedKey}/${2 + [...name].reduce((sum, letter) => (31 * sum + letter.charCodeAt(0)) % 1e8, 0)}/*)`;
+
+/** Simulates a node's validating signer, through all its processes. */
+export class MeshSigner extends MeshProgram<ValidatingSigner> {
+  /** The next process has these. */
+  policy: SignerPolicy = MESH_SIGNER_POLICY;
+  removedRule: Rule | undefined;
+  channelPolicy = (): ChannelPolicy => MESH_POLICY;
+  readonly descriptor: string;
+  readonly address: { readonly type: 'dns'; readonly host: string; readonly port: number };
+  readonly #seed: Uint8Array;
+  readonly #keys: Signer;
+  #database: Database = newDatabase(0);
+  #recovery: ValidatingSignerOptions['recovery'];
+
+  /** The signer has the seed of the simulated node `owner`. The mesh waits for it to see each block. */
+  constructor(mesh: Mesh, owner: string, seed = seedOf(owner), keys = signerOf(owner)) {
+    super(`${owner}'s signer`, mesh.world, mesh.random.fork(`${owner}'s signer`));
+    this.#seed = seed;
+    this.#keys = keys;
+    this.isFullNode = true;
+    this.descriptor = descriptorOf(owner);
+    this.address = { type: 'dns', host: `signer-of-${owner}`, port: 9738 };
+    mesh.watchers.push(this);
+  }
+
+  /** Starts a signer for a node that has never run. */
+  static of(mesh: Mesh, node: MeshNode, policy: Partial<SignerPolicy> = {}, seed = seedOf(node.name)): MeshSigner {
+    const signer = new MeshSigner(mesh, node.name, seed, node.keys);
+    const pairing = pairingOf(seed, 'regtest', signer.descriptor);
+    signer.policy = { ...MESH_SIGNER_POLICY, ...policy };
+    signer.channelPolicy = () => node.options.channelPolicy ?? MESH_POLICY;
+    node.validatingSigner = signer;
+    node.adapt = (options, process) => {
+      const transport = mesh.world.towers.transport(process);
+      return withRemoteSigner(options, { pairing, keys: new RemoteKeys(pairing), transport, address: signer.address });
+    };
+    signer.start();
+    return signer;
+  }
+
+  get signer(): ValidatingSigner {
+    return this.running;
+  }
+
+  get tipHash(): string | undefined {
+    return this.signer.feed.tip?.hash;
+  }
+
+  /** Returns the scripts of the owner's wallet, as far as a close may have paid to them. */
+  ownerScripts(count = 3 * DESCRIPTOR_GAP): Uint8Array[] {
+    const descriptor = parseDescriptor(this.descriptor, 'regtest');
+    return Array.from({ length: count }, (_, index) => descriptor.scriptAt(index));
+  }
+
+  /** Replaces the data folder by one that is restored from the words. The signer must be down. */
+  restore(recovery: ValidatingSignerOptions['recovery']): void {
+    this.#database = newDatabase(highestIndexAt(this.world.clock.now()) + 1);
+    this.#recovery = recovery;
+  }
+
+  protected launch(process: MeshProcess): Launched<ValidatingSigner> {
+    const surroundings = this.surroundings(process);
+    const database = process.database(this.#database);
+    const { reasonableDepth, irrevocableDepth } = this.channelPolicy();
+    const signer = new ValidatingSigner({
+      ...surroundings,
+      database,
+      keys: this.#keys,
+      chain: this.chainOf(process, database),
+      chainName: 'regtest',
+      chainHash: bytesOf(CHAIN_HASHES.regtest),
+      policy: this.policy,
+      descriptor: this.descriptor,
+      recovery: this.#recovery,
+      depths: { reasonableDepth: reasonableDepth - 1, irrevocableDepth },
+      addressGap: 8,
+      removedRule: this.removedRule,
+    });
+    const key = staticKeyOf(keyTree(this.#seed, false).signerKey());
+    const serving = {
+      transport: this.world.towers.transport(process),
+      address: this.address,
+      key,
+      logger: surroundings.logger,
+    };
+    const start = async (): Promise<void> => {
+      await signer.start();
+      await serveSigner(signer, serving);
+    };
+    return { running: signer, start, stop: () => signer.stop() };
+  }
+}
+
+function newDatabase(firstIndex: number): Database {
+  const database = openDatabase({ path: ':memory:' });
+  SignerStore.create(database, firstIndex);
+  return database;
+}

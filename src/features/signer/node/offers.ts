@@ -1,0 +1,111 @@
+import type { AddHtlcCommand } from '../../../../machines/channel/events.ts';
+import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
+import { coverFault } from '../../../../machines/signer/cover.ts';
+import { maxOf, toSatCeil, toSatFloor, type Msat } from '../../../../protocols/units.ts';
+import type { CoreParts } from '../../../api/core-parts.ts';
+import { formatSat } from '../../../common/amounts.ts';
+import { incomingOfReference } from '../../../lightning/payments/forwarding/circuits.ts';
+import { htlcKey } from '../../../lightning/payments/switch/htlc-key.ts';
+import type { SignerLink } from './link.ts';
+
+export interface OfferRefusal {
+  readonly code: 'signer_unreachable' | 'signer_limit' | 'signer_refused';
+  readonly reason: string;
+}
+
+interface Offer {
+  readonly incoming: HtlcLocation | undefined;
+  readonly chargeMsat: Msat;
+}
+
+/**
+ * Predicts what the signer will charge for the HTLCs that the node offers. A channel cannot take back a commitment that
+ * the signer refuses, and has to wait. So the node offers only what the signer is going to accept.
+ */
+export class OfferForecast {
+  readonly #node: Pick<CoreParts, 'channels' | 'reserve' | 'feed'>;
+  readonly #link: SignerLink;
+  /** The HTLCs that the signer has not signed yet. */
+  readonly #offers = new Map<string, Offer>();
+  #reservedMsat = 0n;
+  #checked: Offer = { incoming: undefined, chargeMsat: 0n };
+  #ofTurn: HtlcLocation[] = [];
+
+  constructor(node: Pick<CoreParts, 'channels' | 'reserve' | 'feed'>, link: SignerLink) {
+    this.#node = node;
+    this.#link = link;
+  }
+
+  get remainingMsat(): Msat {
+    return maxOf(this.#link.remainingMsat - this.#reservedMsat, 0n);
+  }
+
+  /** Returns why the signer would not sign a payment of this amount now, if there is a reason. */
+  refusalOf(chargeMsat: Msat, what = 'the payment'): OfferRefusal | undefined {
+    const { signs, problem, state } = this.#link;
+    const why = state === 'catchingUp' ? 'the node is catching up with it' : problem;
+    if (!signs) return { code: 'signer_unreachable', reason: `the signer is unreachable: ${why}` };
+    if (chargeMsat <= this.remainingMsat) return undefined;
+    const left = `the signer's daily_limit_sat leaves ${formatSat(toSatFloor(this.remainingMsat))} (rule spending_limit)`;
+    return { code: 'signer_limit', reason: `${what} costs ${formatSat(toSatCeil(chargeMsat))}, and ${left}` };
+  }
+
+  check(channelIndex: number, add: AddHtlcCommand): OfferRefusal | undefined {
+    const waits = this.#link.refusals.get(channelIndex);
+    if (waits !== undefined)
+      return {
+        code: 'signer_refused',
+        reason: `the channel waits for its signer (rule ${waits.rule}): ${waits.reason}`,
+      };
+    const incoming = incomingOfReference(add.reference);
+    const fault = incoming && this.#faultOf(channelIndex, add, incoming);
+    const chargeMsat = incoming !== undefined && fault === undefined ? 0n : add.amountMsat;
+    this.#checked = { incoming, chargeMsat };
+    return this.refusalOf(chargeMsat, fault && `a forward that is not covered (${fault})`);
+  }
+
+  /** Called when the channel has offered the HTLC that was checked last. */
+  offered(outgoing: HtlcLocation): void {
+    this.ended(outgoing);
+    this.#offers.set(htlcKey(outgoing), this.#checked);
+    this.#reservedMsat += this.#checked.chargeMsat;
+    this.#ofTurn.push(outgoing);
+  }
+
+  incomingOf(outgoing: HtlcLocation): HtlcLocation | undefined {
+    return this.#offers.get(htlcKey(outgoing))?.incoming;
+  }
+
+  /** Called when the signer has counted the HTLC itself, or will never see it. */
+  ended(outgoing: HtlcLocation): void {
+    this.#reservedMsat -= this.#offers.get(htlcKey(outgoing))?.chargeMsat ?? 0n;
+    this.#offers.delete(htlcKey(outgoing));
+  }
+
+  committed(): void {
+    this.#ofTurn = [];
+  }
+
+  reset(): void {
+    for (const outgoing of this.#ofTurn.splice(0)) this.ended(outgoing);
+  }
+
+  #faultOf(outgoingChannel: number, outgoing: AddHtlcCommand, location: HtlcLocation): string | undefined {
+    const { channels, reserve, feed } = this.#node;
+    const { status } = this.#link;
+    if (status === undefined) return 'the signer is unreachable';
+    const incoming = channels.get(location.channelIndex)?.htlcs.get('received', location.id);
+    const fault = coverFault(
+      { incomingChannel: location.channelIndex, incoming, outgoingChannel, outgoing },
+      {
+        height: feed.height,
+        minCoverMsat: status.minCoverMsat,
+        isReady: (index) => !status.unreadyChannels.includes(index),
+      },
+    );
+    if (fault !== undefined) return fault.reason;
+    const unoffered = { ...outgoing, channelIndex: outgoingChannel, id: undefined, shortChannelId: 0n };
+    const isBacked = reserve.backsAll([unoffered]) || reserve.enforcement().unbackedMsat === 0n;
+    return isBacked ? undefined : "the signer's wallet could not pay the fees to enforce it";
+  }
+}

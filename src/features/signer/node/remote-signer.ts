@@ -1,0 +1,297 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
+import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/channel/events.ts';
+import { isForceable } from '../../../../machines/channel/lifecycle.ts';
+import { toHostPort } from '../../../../protocols/gossip/node-address.ts';
+import { MAX_POINTS, standings, type Standing } from '../../../../protocols/signer/messages.ts';
+import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
+import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
+import { decode } from '../../../../protocols/wire/codec.ts';
+import type { NodeApi } from '../../../api/contract.ts';
+import type { SignerInfo } from '../../../api/contract/node.ts';
+import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
+import { BroadcastRejectedError, ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
+import { withResolvers } from '../../../common/runtime/with-resolvers.ts';
+import type { Recovery } from '../../../lightning/backup/backups.ts';
+import { nameOf } from '../../../lightning/chain/onchain-resolver.ts';
+import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import type { TowerTransport } from '../../../lightning/network/tower-transport.ts';
+import { withinSignerLimits } from './api-limits.ts';
+import type { RemoteKeys } from './keys.ts';
+import { pendingOf, SignerLink, type Pending, type Refused } from './link.ts';
+import { OfferForecast, type OfferRefusal } from './offers.ts';
+import { SignerOutbox } from './outbox.ts';
+import { spendRequest } from './requests.ts';
+
+/** The node has keys for this many new channels, each with the points of its first commitments. */
+const SPARE_CHANNELS = 24;
+const SPARE_POINTS = 8;
+/** The node fetches more points when it has fewer than this many ahead. A `revoke_and_ack` needs the one after next. */
+const MIN_POINTS_AHEAD = 6;
+/** A restart of the signer takes less, and raises no alarm. */
+const PATIENCE_MS = 10_000;
+/** An alarm about the limit, or about a refusal that blocks no channel, stays for this long. */
+const NOTICE_MS = 60 * 60_000;
+
+/** The node's side of its validating signer. */
+export class LinkedSigner implements RemoteSigner {
+  readonly #node: CoreParts;
+  readonly #keys: RemoteKeys;
+  readonly #link: SignerLink;
+  readonly #forecast: OfferForecast;
+  readonly #outbox: SignerOutbox;
+  readonly #where: string;
+  readonly #tasks: CoreParts['tasks'];
+  readonly #fetching = new Set<number>();
+  readonly #tried = withResolvers<void>();
+  readonly #reached = withResolvers<void>();
+  /** The signer's confirmed channels that the node did not know when the two last compared. */
+  #unknown: number[] = [];
+  #raised = new Set<string>();
+  /** The channels that have an alarm because they wait for a refused step. */
+  readonly #waiting = new Set<number>();
+
+  constructor(node: CoreParts, keys: RemoteKeys, transport: TowerTransport, address: TowerAddress) {
+    const { node: identity } = keys.signer;
+    this.#node = node;
+    this.#keys = keys;
+    this.#where = toHostPort(address);
+    this.#tasks = node.tasks.child();
+    this.#link = new SignerLink({
+      transport,
+      address,
+      key: { publicKey: identity.nodeId, ecdh: (publicKey) => identity.ecdh(publicKey) },
+      tasks: node.tasks.child(),
+      hello: () => pendingOf({ type: 'channels' }, { onDone: (result) => this.#compare(decode(standings, result)) }),
+      onSettled: (pending) => this.#outbox.settled(pending),
+      onChange: () => this.#changed(),
+    });
+    this.#forecast = new OfferForecast(node, this.#link);
+    this.#outbox = new SignerOutbox(node, this.#link, this.#forecast, (...refused) => this.#refused(...refused));
+    this.#outbox.load();
+  }
+
+  async start(recovery: Recovery): Promise<Recovery> {
+    const { feed, tasks, options } = this.#node;
+    tasks.signal.addEventListener('abort', () => this.#reached.resolve());
+    this.#link.start();
+    await Promise.race([this.#tried.promise, this.#tasks.sleep(PATIENCE_MS)]);
+    if (feed.tip !== undefined) return recovery;
+    // A new node must learn where the signer's wallet begins, and which channel indexes the signer has used.
+    if (!this.#link.signs) options.logger.warn(`waiting for the signer at ${this.#where}: ${this.#link.problem}`);
+    await this.#reached.promise;
+    const { seed: _seed, ...others } = recovery;
+    return { scanFromHeight: this.#link.status?.firstHeight ?? 0, ...others };
+  }
+
+  stop(): void {
+    this.#link.stop();
+  }
+
+  refuseOffer({ index }: LiveChannel, add: AddHtlcCommand): OfferRefusal | undefined {
+    return this.#noting(this.#forecast.check(index, add));
+  }
+
+  refusePayment(amountMsat: Msat): OfferRefusal | undefined {
+    return this.#noting(this.#forecast.refusalOf(amountMsat));
+  }
+
+  refuseChannels(count: number): string | undefined {
+    if (!this.#link.signs) return "the node's signer is unreachable: try again later";
+    const hasKeys =
+      this.#keys.hasSpare(this.#node.channels.nextIndex) &&
+      this.#keys.hasSpare(this.#node.channels.nextIndex + count - 1);
+    return hasKeys
+      ? undefined
+      : `the node's signer provides keys for at most ${SPARE_CHANNELS} channels at once: try again`;
+  }
+
+  intercept(channel: LiveChannel, event: ExternalChannelEvent, before: ChannelData, effects: Effects): Effects {
+    const { index, data } = channel;
+    if (data.localSignatures !== undefined && before.localSignatures === undefined) this.#keys.opened(index);
+    if (data.localCommitmentNumber > before.localCommitmentNumber) this.#link.push(this.#pointsFor(channel), false);
+    // The next channel reuses the keys of one that has signed nothing.
+    if (channel.lifecycle === 'abandoned' && (data.isOpener || data.funding !== undefined)) this.#keys.abandoned(index);
+    return this.#outbox.intercept(channel, event, before, effects);
+  }
+
+  /** Resolves when the signer has signed a transaction of the wallet. The signer broadcasts it. */
+  spend(transaction: Transaction): Promise<void> {
+    const txid = transaction.getId();
+    const unreachable = (): Error => new ChainUnavailableError(`the signer is unreachable: ${this.#link.problem}`);
+    if (!this.#link.signs) return Promise.reject(unreachable());
+    return new Promise((resolve, reject) => {
+      const onRefused = (refusal: Refused): boolean => {
+        this.#refused(undefined, refusal);
+        reject(new BroadcastRejectedError(txid, `the signer refuses it (rule ${refusal.rule}): ${refusal.reason}`));
+        return true;
+      };
+      // The node repeats its unconfirmed transactions with each block, so an unanswered one need not wait.
+      const onLost = (): void => reject(unreachable());
+      this.#link.push([pendingOf(spendRequest(transaction), { onDone: () => resolve(), onRefused, onLost })]);
+    });
+  }
+
+  info(): SignerInfo {
+    const { state, status, problem, signs } = this.#link;
+    return {
+      address: this.#where,
+      state,
+      ...(!signs && state !== 'catchingUp' && { problem }),
+      numRequests: this.#link.queued.length,
+      ...(status && {
+        blockHeight: status.height,
+        dailyLimitSat: toSatFloor(status.spendingLimitMsat),
+        remainingSat: toSatFloor(this.#forecast.remainingMsat),
+        dailyFeeLimitSat: toSatFloor(status.feeLimitMsat),
+        remainingFeeSat: toSatFloor(status.remainingFeeMsat),
+        remainingChannels: status.remainingChannels,
+      }),
+    };
+  }
+
+  limit<Api extends NodeApi>(api: Api): Api {
+    return withinSignerLimits(this.#node, api);
+  }
+
+  persist(): void {
+    this.#keys.persist();
+    this.#outbox.persist();
+  }
+
+  committed(): void {
+    this.#keys.committed();
+    this.#forecast.committed();
+    const requests = this.#outbox.committed();
+    this.#link.push(requests.concat(this.#spareKeys()));
+    this.#outbox.release();
+  }
+
+  reset(): void {
+    this.#forecast.reset();
+    this.#outbox.reset();
+  }
+
+  /** Compares the two sides' channels, each time that the node has reached its signer. */
+  #compare(list: readonly Standing[]): void {
+    const { channels, dispatcher, options } = this.#node;
+    const theirs = new Map(list.map((standing) => [standing.channelIndex, standing]));
+    const isOpening = (index: number): boolean =>
+      this.#link.queued.some(({ request }) => request.type === 'open' && request.channelIndex === index);
+    for (const channel of channels.all()) {
+      const { index: channelIndex, data, lifecycle } = channel;
+      const mayBeForgotten = !data.isOpener && data.shortChannelId === undefined;
+      if (!isForceable(lifecycle) && lifecycle !== 'failed') continue;
+      if (!theirs.has(channelIndex) && (mayBeForgotten || isOpening(channelIndex))) continue;
+      const loser = loserOf(data, theirs.get(channelIndex));
+      if (loser === undefined) this.#link.push(this.#pointsFor(channel), false);
+      else {
+        options.logger.error(
+          `the ${loser} has lost the latest state of channel ${nameOf(channel)}: asking the peer to close it`,
+        );
+        this.#link.dropChannel(channelIndex);
+        dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'outdated' } });
+      }
+    }
+    const { nextIndex = 0, unreadyChannels = [] } = this.#link.status ?? {};
+    const ended = new Set(channels.endedIndexes());
+    this.#unknown = [...theirs.keys()].filter((index) => !ended.has(index) && !unreadyChannels.includes(index));
+    this.#unknown = this.#unknown.filter((index) => channels.get(index) === undefined);
+    channels.skipTo(nextIndex);
+    this.#link.push(this.#spareKeys(), false);
+  }
+
+  #pointsFor({ index, data: { localCommitmentNumber: latest } }: LiveChannel): Pending[] {
+    if (this.#keys.pointsEnd(index) - latest >= MIN_POINTS_AHEAD) return [];
+    // `channel_reestablish` may name either of the two commitments before the latest.
+    return this.#fetch(index, Math.max(latest - 2, 0), false);
+  }
+
+  #spareKeys(): Pending[] {
+    const first = this.#node.channels.nextIndex;
+    if (
+      this.#link.status === undefined ||
+      (this.#keys.hasSpare(first) && this.#keys.hasSpare(first + SPARE_CHANNELS - 1))
+    )
+      return [];
+    const indexes = Array.from({ length: SPARE_CHANNELS }, (_, offset) => first + offset);
+    return indexes.flatMap((index) => (this.#keys.hasSpare(index) ? [] : this.#fetch(index, 0, true)));
+  }
+
+  #fetch(channelIndex: number, firstPoint: number, isSpare: boolean): Pending[] {
+    if (this.#fetching.has(channelIndex)) return [];
+    this.#fetching.add(channelIndex);
+    const onDone = (result: Uint8Array): void => {
+      this.#fetching.delete(channelIndex);
+      this.#keys.take(channelIndex, firstPoint, result, isSpare);
+    };
+    const onRefused = (): boolean => this.#fetching.delete(channelIndex);
+    const numPoints = isSpare ? SPARE_POINTS : MAX_POINTS;
+    return [pendingOf({ type: 'keys', channelIndex, firstPoint, numPoints }, { onDone, onRefused })];
+  }
+
+  #changed(): void {
+    const { alarms, channels } = this.#node;
+    const { state, signs, status, refusals } = this.#link;
+    this.#outbox.release();
+    if (signs) this.#reached.resolve();
+    if (signs || state === 'unreachable') this.#tried.resolve();
+    if (signs) {
+      this.#tasks.cancel('unreachable');
+      alarms.clear('signer_unreachable', 'signer');
+    } else if (this.#tasks.timeOf('unreachable') === undefined) {
+      const message = (): string =>
+        `the signer at ${this.#where} is unreachable (${this.#link.problem}): the node cannot pay, receive or forward`;
+      this.#tasks.after(
+        PATIENCE_MS,
+        () => alarms.raise('signer_unreachable', 'signer', { message: message() }),
+        'unreachable',
+      );
+    }
+    // The signer's own alarms appear on the node too, where the owner is looking.
+    const due = new Map((status?.alarms ?? []).map(({ code, message }) => [`${code}: ${message}`, message]));
+    if (this.#unknown.length > 0) this.#unknown = this.#unknown.filter((index) => channels.get(index) === undefined);
+    if (this.#unknown.length > 0)
+      due.set(
+        'unknown',
+        'it has channels that this node has lost: restore the node from its backup, or close them with `runnel signer close`',
+      );
+    for (const key of this.#raised) if (!due.has(key)) alarms.clear('signer_alarm', key);
+    for (const [key, message] of due) alarms.raise('signer_alarm', key, { message: `the signer says: ${message}` });
+    this.#raised = new Set(due.keys());
+    for (const channelIndex of this.#waiting) {
+      if (refusals.has(channelIndex)) continue;
+      this.#waiting.delete(channelIndex);
+      alarms.clear('signer_refused', `channel-${channelIndex}`);
+    }
+  }
+
+  #refused(channelIndex: number | undefined, { rule, reason }: Refused, waits = false): void {
+    const channel = this.#node.channels.get(channelIndex ?? -1);
+    const what = channel === undefined ? 'a request' : `a step of channel ${nameOf(channel)}`;
+    const message = `the signer has refused ${what} by the rule ${rule}: ${reason}`;
+    if (channelIndex === undefined || !waits) return this.#notice(rule, message);
+    this.#waiting.add(channelIndex);
+    this.#node.alarms.raise('signer_refused', `channel-${channelIndex}`, { message, channelIndex });
+  }
+
+  #noting(refusal: OfferRefusal | undefined): OfferRefusal | undefined {
+    if (refusal?.code === 'signer_limit') this.#notice('spending_limit', refusal.reason);
+    return refusal;
+  }
+
+  #notice(rule: string, message: string): void {
+    const { alarms } = this.#node;
+    alarms.raise('signer_refused', rule, { message, isMild: true });
+    this.#tasks.after(NOTICE_MS, () => alarms.clear('signer_refused', rule), rule);
+  }
+}
+
+/** Returns which side has lost data. The signer may lag by one commitment, whose request the node still has. */
+function loserOf(data: ChannelData, standing: Standing | undefined): 'node' | 'signer' | undefined {
+  if (standing === undefined || standing.isRecovered) return 'signer';
+  const numbers = ['localCommitmentNumber', 'remoteCommitmentNumber', 'remoteRevocations'] as const;
+  if (numbers.some((name) => standing[name] > data[name])) return 'node';
+  return data.localCommitmentNumber > standing.localCommitmentNumber + 1 ? 'signer' : undefined;
+}

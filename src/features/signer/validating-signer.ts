@@ -1,0 +1,465 @@
+/**
+ * The validating signer: the half of a node that guards money, without its network and its payments. It runs the
+ * production channels, chain feed, wallet and sweeper on a database and a chain backend of its own.
+ */
+import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { channelKeys, isOrdered, standings } from '../../../protocols/signer/messages.ts';
+import type { Answer, Request, RequestOf, Status } from '../../../protocols/signer/messages.ts';
+import { MAX_MSAT, MAX_SATOSHIS, toMsat } from '../../../protocols/units.ts';
+import { encode } from '../../../protocols/wire/codec.ts';
+import { MAX_COMMITMENT_NUMBER } from '../../../protocols/wire/types.ts';
+import { persistentChain } from '../../bitcoin/chain/backend.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { BroadcastRejectedError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
+import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
+import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
+import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
+import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
+import { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { Dispatcher, TurnDiscardedError } from '../../common/runtime/dispatcher.ts';
+import { atOnce } from '../../common/runtime/slices.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
+import type { Turn } from '../../common/runtime/turn.ts';
+import { StorageError, type Database } from '../../common/storage/database.ts';
+import { decodeBackup } from '../../lightning/backup/backup-codec.ts';
+import { planRestore, withoutAddresses } from '../../lightning/backup/restore.ts';
+import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
+import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
+import { coldScriptOf } from '../../lightning/chain/cold-payouts.ts';
+import { Funding, type FundingOptions } from '../../lightning/chain/funding.ts';
+import { nameOf, OnchainResolver } from '../../lightning/chain/onchain-resolver.ts';
+import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
+import { SeenCommitments } from '../../lightning/chain/seen-commitments.ts';
+import { checkChannels } from '../../lightning/channels/channel-check.ts';
+import { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { ChannelEffectHandlers } from '../../lightning/channels/channel-outbox.ts';
+import { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import { close } from './closing.ts';
+import { claimIncoming, preimage, revoke, revoked, sign, signedAgain } from './commitments.ts';
+import { NOTHING, type SignerContext } from './context.ts';
+import { ChannelDriver } from './driver.ts';
+import { Ledger } from './ledger.ts';
+import { open, ready } from './opening.ts';
+import { DESCRIPTOR_GAP } from './pairing.ts';
+import { reportOf } from './report.ts';
+import { Refusal, Rules, type Rule, type SignerPolicy } from './rules.ts';
+import { spend } from './spending.ts';
+import { SignerStore } from './store.ts';
+
+export interface ValidatingSignerOptions {
+  /** Must have been prepared by `SignerStore.create`. */
+  readonly database: Database;
+  readonly keys: Signer;
+  readonly chain: Chain;
+  readonly chainName: string;
+  readonly chainHash: Uint8Array;
+  readonly policy: SignerPolicy;
+  /** The watch-only descriptor of the owner's wallet, to which every close pays. */
+  readonly descriptor: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly schedule: (run: () => void) => void;
+  readonly onFatal: (error: unknown) => void;
+  readonly isChainOld?: () => boolean;
+  readonly hasDiskSpace?: () => boolean;
+  /** What the first start of a restored signer recovers. Later starts ignore it. */
+  readonly recovery?: { readonly backup: string | undefined; readonly scanFromHeight: number | undefined } | undefined;
+  /** Simulations use smaller values to save time. */
+  readonly depths?: Pick<ChannelPolicy, 'reasonableDepth' | 'irrevocableDepth'>;
+  readonly addressGap?: number;
+  /** See `Rules`. */
+  readonly removedRule?: Rule | undefined;
+}
+
+/** The same as in a node's wallet, which watches the signer's. */
+const WALLET_GAP = 100;
+/** A refusal stays an alarm for this long. The node cannot clear it. */
+const REFUSAL_ALARM_MS = 24 * 60 * 60_000;
+
+const ignore = (): void => {};
+
+export class ValidatingSigner {
+  readonly alarms: Alarms;
+  readonly context: SignerContext;
+  readonly feed: ChainFeed;
+  /** Called when the result of `status` may have changed. */
+  onStatus: () => void = ignore;
+  readonly #options: ValidatingSignerOptions;
+  readonly #tasks: Tasks;
+  readonly #dispatcher: Dispatcher;
+  readonly #follower: ChainFollower;
+  readonly #funding: Funding;
+  readonly #sweeper: Sweeper;
+  readonly #resolver: OnchainResolver;
+  #hasNewBlock = false;
+
+  constructor(options: ValidatingSignerOptions) {
+    const { database, keys, chain, chainName, chainHash, clock, logger, schedule, policy } = options;
+    this.#options = options;
+    this.#tasks = new Tasks(clock);
+    const alarms = (this.alarms = new Alarms({ logger, clock, onChange: () => this.onStatus() }));
+    const dispatcher = (this.#dispatcher = new Dispatcher({ database, schedule }));
+    const channelPolicy = channelPolicyOf(options);
+    const store = new SignerStore(database, () => clock.now());
+    const channelStore = new ChannelStore(database);
+    atOnce(checkChannels(channelStore, keys));
+    const journalLimits = { checkpointEntries: 1_000, keepEntries: 10_000 };
+    const channels = new ChannelManager({
+      store: channelStore,
+      signer: keys,
+      clock,
+      policy: channelPolicy,
+      journalLimits,
+    });
+    atOnce(channels.load());
+    const rules = new Rules(options.removedRule);
+    const height = (): number => feed.height;
+    const isChainOld = (): boolean => options.isChainOld?.() === true;
+    const ledger: Ledger = new Ledger({
+      store,
+      rules,
+      policy,
+      channelPolicy,
+      channels,
+      reserve: () => reserve,
+      height,
+      isChainOld,
+    });
+    const reserve: FeeReserve = new FeeReserve({
+      channels,
+      accepted: () => ledger.accepted(),
+      wallet: () => wallet,
+      chain,
+      alarms,
+      maxUnbackedSat: 0n,
+    });
+    const wallet: Wallet = new Wallet({
+      database,
+      signer: keys.onchain,
+      network: chainName,
+      gapLimit: options.addressGap ?? WALLET_GAP,
+      reserveSat: () => reserve.neededSat(),
+      enforcement: (heldSat) => reserve.enforcement(undefined, heldSat),
+      maxFeeInputs: () => reserve.maxFeeInputs(),
+      reserveFeeratePerKw: () => reserve.feeratePerKw,
+      cold: { descriptor: parseDescriptor(options.descriptor, chainName), gapLimit: DESCRIPTOR_GAP, firstIndex: 0 },
+    });
+    const feed: ChainFeed = (this.feed = new ChainFeed({
+      database,
+      wallet,
+      channels,
+      streams: { all: () => [], blockConnected: ignore, revertTo: ignore },
+      moneyFeed: { add: ignore },
+      slots: { outsideCoins: { handleChainEvent: ignore, watchedScripts: () => [] } },
+    }));
+    const startChain = persistentChain(chain, { clock, signal: this.#tasks.signal });
+    this.#follower = new ChainFollower({ chain, startChain, clock, dispatcher, feed, watchedScripts: () => undefined });
+    const submit: FundingOptions['submit'] = (channelIndex, event) =>
+      dispatcher.submit({ to: 'channel', channelIndex, event });
+    this.#funding = new Funding({ wallet, chain, channels, alarms, logger, submit });
+    const signClaim = claimSignerOf(keys);
+    this.#sweeper = new Sweeper({
+      database,
+      chain,
+      wallet,
+      sign: signClaim,
+      lacksCarveOut: () => true,
+      alarms,
+      logger,
+      schedule,
+    });
+    this.#resolver = new OnchainResolver({
+      chain,
+      clock,
+      submit,
+      channels,
+      seen: new SeenCommitments(database),
+      streamClaims: () => [],
+      penaltyScript: (channel) => penaltyScript(wallet, channel),
+      sweepScript: (channel) => coldScriptOf(wallet, channel),
+      hasFeeReserve: () => reserve.isFunded(),
+      canRelayCommitment: () => true,
+      sweeper: this.#sweeper,
+      alarms,
+      logger,
+      blockHeight: height,
+      isCurrent: () => this.#follower.isCurrent,
+      schedule,
+    });
+    const driver = new ChannelDriver(channels, ledger);
+    const { hasDiskSpace = () => true } = options;
+    const now = (): number => clock.now();
+    this.context = {
+      keys,
+      chainHash,
+      policy,
+      channelPolicy,
+      rules,
+      store,
+      ledger,
+      channels,
+      driver,
+      wallet,
+      reserve,
+      height,
+      now,
+      hasDiskSpace,
+    };
+    this.#wire();
+  }
+
+  /** Resolves when the signer has caught up with the chain, and may take requests. */
+  async start(): Promise<void> {
+    const { channels, reserve } = this.context;
+    const { logger, onFatal } = this.#options;
+    await this.#begin();
+    this.#restore([...channels.all()].map(({ index }) => index));
+    await this.#follower.start({
+      onBlock: (block) => this.#funding.blockConnected(block),
+      onBlockSkipped: ignore,
+      onBlockGone: ignore,
+      onCurrent: () => {
+        this.#resolver.update();
+        this.#funding.watch(this.feed.height);
+        void reserve
+          .update()
+          .catch((error: unknown) => logger.warn({ err: error }, 'could not check the fee reserve'))
+          .then(() => this.onStatus());
+      },
+      onEnd: onFatal,
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#tasks.stop();
+    this.#follower.stop();
+    this.#resolver.stop();
+    this.#dispatcher.stop();
+    await this.#sweeper.stop();
+  }
+
+  /** Resolves with an answer for each request, once all that they have changed is on disk. */
+  async answer(requests: readonly Request[], isOwner = false): Promise<Answer[]> {
+    const answers: Answer[] = [];
+    const refused = new Set<number>();
+    for (const group of groupsOf(requests)) {
+      const work = (turn: Turn): Answer[] => {
+        this.context.driver.turn = turn;
+        return group.map((request) => this.#answer(request, refused, isOwner));
+      };
+      try {
+        answers.push(...(await this.#dispatcher.inTurn(work)));
+      } catch (error) {
+        if (!(error instanceof TurnDiscardedError)) throw error;
+        answers.push(...group.map((request) => this.#refuse(request, new Refusal('channel_state', error.message))));
+        for (const request of group) if ('channelIndex' in request) refused.add(request.channelIndex);
+        // A block may have shared the turn. Let its next attempt run alone.
+        await this.#tasks.sleep(1_000);
+      }
+    }
+    return answers;
+  }
+
+  status(): Status {
+    const { ledger, store, channels, policy } = this.context;
+    const { height, minCoverMsat, isReady } = ledger.terms;
+    return {
+      height,
+      firstHeight: store.firstHeight ?? 0,
+      nextIndex: store.nextIndex,
+      spendingLimitMsat: toMsat(policy.dailyLimitSat),
+      feeLimitMsat: toMsat(policy.dailyFeeLimitSat),
+      remainingFeeMsat: ledger.remaining('fees'),
+      remainingChannels: Number(ledger.remaining('channels')),
+      minCoverMsat,
+      unreadyChannels: [...channels.all()].flatMap(({ index }) => (isReady(index) ? [] : index)),
+      alarms: this.alarms.list().slice(0, 20),
+    };
+  }
+
+  #answer(request: Request, refused: Set<number>, isOwner: boolean): Answer {
+    const channelIndex = 'channelIndex' in request && isOrdered(request) ? request.channelIndex : undefined;
+    if (channelIndex !== undefined && refused.has(channelIndex)) return { type: 'skipped' };
+    try {
+      return { type: 'done', result: this.#perform(request, isOwner) };
+    } catch (error) {
+      // Any other error leaves the turn half done. The dispatcher would commit it after a `RunnelError`.
+      if (!(error instanceof Refusal)) throw new Error(String(error), { cause: error });
+      if (channelIndex !== undefined) refused.add(channelIndex);
+      return this.#refuse(request, error);
+    }
+  }
+
+  #perform(request: Request, isOwner: boolean): Uint8Array {
+    const { context } = this;
+    const { driver, channels } = context;
+    switch (request.type) {
+      case 'channels':
+        return encode(
+          standings,
+          [...channels.all()].map(({ data }) => data),
+        );
+      case 'keys':
+        return this.#keys(request);
+      case 'open':
+        driver.turn.afterCommit(() => this.onStatus());
+        return open(context, request);
+      case 'ready':
+        return ready(context, request);
+      case 'sign':
+        return sign(context, request);
+      case 'revoke':
+        return revoke(context, request);
+      case 'revoked':
+        return revoked(context, request);
+      case 'preimage':
+        return preimage(context, request);
+      case 'close':
+        return close(context, request);
+      case 'forceClose': {
+        const channel = channels.get(request.channelIndex);
+        if (channel !== undefined) driver.order(channel, { type: 'forceClose' });
+        return NOTHING;
+      }
+      case 'announce': {
+        const { channelIndex, shortChannelId } = request;
+        return signedAgain(driver.open(channelIndex), { type: 'sendAnnouncementSignatures', shortChannelId });
+      }
+      case 'spend':
+        this.#spend(request);
+        return NOTHING;
+      case 'report':
+        if (!isOwner) throw new Refusal('owner_only', 'only the owner may ask for the report');
+        return reportOf(context, this.alarms.list());
+    }
+  }
+
+  #keys({ channelIndex, firstPoint, numPoints }: RequestOf<'keys'>): Uint8Array {
+    if (firstPoint + numPoints > MAX_COMMITMENT_NUMBER) throw new Refusal('malformed', 'no commitment has this number');
+    const keys = this.context.channels.get(channelIndex)?.keys.channel ?? this.context.keys.channel(channelIndex);
+    const points = Array.from({ length: numPoints }, (_, offset) => keys.perCommitmentPoint(firstPoint + offset));
+    return encode(channelKeys, { publicKeys: keys.publicKeys, points });
+  }
+
+  #spend(request: RequestOf<'spend'>): void {
+    const transaction = spend(this.context, request);
+    if (transaction === undefined) return;
+    const failed = (error: unknown): void => {
+      this.#options.logger.warn(
+        { txid: transaction.getId() },
+        `could not broadcast a payment of the wallet: ${String(error)}`,
+      );
+      // The node has no copy of the signed transaction, so one that no mempool will ever accept can be forgotten.
+      const isInvalid = error instanceof BroadcastRejectedError && !paysTooLittle(error.reason);
+      if (isInvalid && !error.reason.includes('non-final') && !this.#tasks.isStopped)
+        this.context.wallet.abandonUnlessSpent(transaction.getId());
+    };
+    this.context.driver.turn.afterCommit(() => void this.#funding.broadcast(transaction).catch(failed));
+  }
+
+  #refuse(request: Request, { rule, message: reason }: Refusal): Answer {
+    const channel = 'channelIndex' in request ? this.context.channels.get(request.channelIndex) : undefined;
+    const where = channel === undefined ? '' : ` in channel ${nameOf(channel)}`;
+    const message = `refused the node's request \`${request.type}\`${where} by the rule ${rule}: ${reason}`;
+    // An honest node's last request can cross the signer's own force close.
+    this.alarms.raise('signer_refused', rule, { message, isMild: rule === 'channel_closed' });
+    this.#tasks.after(REFUSAL_ALARM_MS, () => this.alarms.clear('signer_refused', rule), rule);
+    return { type: 'refused', rule, reason };
+  }
+
+  /** On the first start, notes where the signer begins to read the chain, and restores the channels of a backup. */
+  async #begin(): Promise<void> {
+    const { chain, chainName, chainHash, keys, clock, recovery } = this.#options;
+    const { store, channels, wallet } = this.context;
+    if (store.firstHeight !== undefined) return;
+    const owner = { network: chainName, nodeId: keys.node.nodeId, cipher: keys.backup };
+    const plan =
+      recovery?.backup === undefined ? undefined : planRestore(decodeBackup(recovery.backup, owner), [], keys);
+    const patient = persistentChain(chain, { clock, signal: this.#tasks.signal });
+    const { height } = await patient.tip();
+    const scanFromHeight = Math.min(plan?.scanFromHeight ?? Infinity, recovery?.scanFromHeight ?? Infinity, height + 1);
+    const from = await patient.blockAt(Math.max(scanFromHeight - 1, 0));
+    if (recovery !== undefined) wallet.watchForRestore(this.#options.addressGap ?? RESTORE_GAP);
+    await this.#dispatcher.inTurn((turn) => {
+      store.begin(from.height + 1);
+      channels.recover(plan?.restored.map(withoutAddresses) ?? [], chainHash, 0, turn);
+      this.feed.rewindTo(from);
+    });
+  }
+
+  #restore(indexes: readonly number[]): void {
+    for (const channelIndex of indexes)
+      this.#dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
+  }
+
+  #wire(): void {
+    const { channels, ledger, driver, store } = this.context;
+    const { logger, onFatal } = this.#options;
+    const world: Partial<ChannelEffectHandlers> = {
+      interceptor: driver,
+      // Only a request makes a channel sign.
+      delaysSignature: () => true,
+      broadcastChannelTx: (transaction) => this.#funding.broadcastChannelTx(transaction),
+      changed: (channel) => {
+        this.#resolver.changed(channel);
+        if (channel.isEnded) this.#dispatcher.run(() => store.forgetChannel(channel.index));
+      },
+    };
+    // The interceptor keeps back all effects but the broadcasts.
+    channels.start({ revoking: ignore, disconnect: ignore, releaseFunding: ignore, ...world } as ChannelEffectHandlers);
+    this.#resolver.start(
+      (channelIndex, id) => ledger.upstreamExpiry({ channelIndex, id }),
+      () => false,
+    );
+    this.#dispatcher.start({
+      channels,
+      payments: {
+        handle: ({ type }) => void (this.#hasNewBlock ||= type === 'blockHeight'),
+        endTurn: (turn) => {
+          driver.turn = turn;
+          if (this.#hasNewBlock) ledger.admitConfirmed();
+          claimIncoming(this.context, this.#hasNewBlock);
+          this.#hasNewBlock = false;
+        },
+        persist: () => store.persist(),
+        committed: () => store.committed(),
+        reset: () => store.reset(),
+      },
+      others: [this.feed],
+      onDiscarded: (error) => {
+        logger.error({ err: error }, 'a turn was discarded: nothing was written or signed');
+        this.#restore(channels.takeReloaded());
+        if (error instanceof StorageError && error.endsTransaction) onFatal(error);
+      },
+      onReleaseFailed: onFatal,
+    });
+  }
+}
+
+/** The signer's own rules replace the statechart's limits on size, fees and dust, which are the node's settings. */
+const channelPolicyOf = ({ policy, depths }: ValidatingSignerOptions): ChannelPolicy => ({
+  ...defaultPolicy,
+  minimumDepth: policy.minDepth,
+  minFundingSatoshis: 0n,
+  maxFundingSatoshis: MAX_SATOSHIS,
+  maxDustHtlcExposureMsat: MAX_MSAT,
+  // One block less than a node, so that an honest node is not the first to see that an HTLC has timed out.
+  reasonableDepth: defaultPolicy.reasonableDepth - 1,
+  ...depths,
+});
+
+/** Splits a batch into turns. A payment from the wallet has its own turn, since the wallet learns of it at the commit. */
+function groupsOf(requests: readonly Request[]): Request[][] {
+  const groups: Request[][] = [];
+  for (const request of requests) {
+    const last = groups.at(-1);
+    if (last === undefined || request.type === 'spend' || last[0]?.type === 'spend') groups.push([request]);
+    else last.push(request);
+  }
+  return groups;
+}
