@@ -50,7 +50,7 @@ export function close(context: SignerContext, request: RequestOf<'close'>): Uint
 const paidSat = ({ outputs }: BuiltClosing): Sat => outputs.find(({ payee }) => payee === 'local')?.amountSat ?? 0n;
 
 /** Builds the transactions from the signer's own balances, and the effect that would sign the same transactions. */
-function closingsOf(
+export function closingsOf(
   { data }: LiveChannel,
   { localScript, remoteScript, feeSatoshis, form, remoteSignature }: RequestOf<'close'>,
 ): { readonly built: readonly BuiltClosing[]; readonly effect: ChannelEffect } {

@@ -14,17 +14,20 @@ import type { ChannelInterceptor, Effects } from '../../lightning/channels/chann
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { Ledger } from './ledger.ts';
 import { Refusal } from './rules.ts';
+import type { SignerStore } from './store.ts';
 
 type WithoutId<Each> = Each extends unknown ? Omit<Each, 'channelId'> : never;
 
 export class ChannelDriver implements ChannelInterceptor {
   readonly #channels: ChannelManager;
+  readonly #store: SignerStore;
   readonly #ledger: Pick<Ledger, 'notice'>;
   #effects: Effects = [];
   /** The turn in which the signer handles requests. */
   turn: Turn = { dispatch: () => {}, afterCommit: () => {} };
 
-  constructor(channels: ChannelManager, ledger: Pick<Ledger, 'notice'>) {
+  constructor(channels: ChannelManager, store: SignerStore, ledger: Pick<Ledger, 'notice'>) {
+    this.#store = store;
     this.#channels = channels;
     this.#ledger = ledger;
   }
@@ -40,19 +43,14 @@ export class ChannelDriver implements ChannelInterceptor {
 
   /** Returns the channel, ready for its next step. */
   open(channelIndex: number): LiveChannel {
-    const channel = this.known(channelIndex);
-    if (channel.data.failure !== undefined || channel.data.fundingSpend !== undefined)
-      throw new Refusal('channel_closed', 'the channel is being closed on chain');
+    const channel = this.#channels.get(channelIndex);
+    if (channel === undefined && this.#store.channel(channelIndex) === undefined)
+      throw new Refusal('channel_unknown', 'the signer has no such channel');
+    if (channel === undefined || channel.isEnded || (channel.data.failure ?? channel.data.fundingSpend) !== undefined)
+      throw new Refusal('channel_closed', 'the channel is closed, or is being closed on chain');
     if (this.#channels.isFrozen(channelIndex))
       throw new Refusal('channel_state', 'an internal error has frozen the channel until the signer restarts');
     if (channel.value.connection !== 'online') this.reconnect(channel);
-    return channel;
-  }
-
-  known(channelIndex: number): LiveChannel {
-    const channel = this.#channels.get(channelIndex);
-    if (channel === undefined || channel.isEnded)
-      throw new Refusal('channel_unknown', 'the signer has no such channel');
     return channel;
   }
 

@@ -191,7 +191,7 @@ export class ValidatingSigner {
       isCurrent: () => this.#follower.isCurrent,
       schedule,
     });
-    const driver = new ChannelDriver(channels, ledger);
+    const driver = new ChannelDriver(channels, store, ledger);
     const { hasDiskSpace = () => true } = options;
     const now = (): number => clock.now();
     this.context = {
@@ -278,7 +278,11 @@ export class ValidatingSigner {
       remainingChannels: Number(ledger.remaining('channels')),
       minCoverMsat,
       unreadyChannels: [...channels.all()].flatMap(({ index }) => (isReady(index) ? [] : index)),
-      alarms: this.alarms.list().slice(0, 20),
+      // The node watches the same wallet, and raises its own alarm about the fee reserve.
+      alarms: this.alarms
+        .list()
+        .filter(({ code, isMild }) => !isMild && code !== 'fee_reserve_low')
+        .slice(0, 20),
     };
   }
 

@@ -376,6 +376,7 @@ const OUTBID = /(<= old feerate|less fees than conflicting|mempool min fee not m
 const DUST = /lost: [0-9]{1,3}((\.[0-9]+)? sat|\u202f[0-9]{3} msat) .*"alarm":"money_lost"/;
 /** An opening ends, since a reorg or other openings have taken the wallet's coins. */
 const NO_COINS = /sends error to \S+: the wallet can spend/;
+const NO_SIGNER = /sends error to \S+: the node's signer is unreachable/;
 
 const isHardship = (problem: string): boolean =>
-  [FORCED_CLOSE, ALARM, OUTBID, DUST, NO_COINS].some((pattern) => pattern.test(problem));
+  [FORCED_CLOSE, ALARM, OUTBID, DUST, NO_COINS, NO_SIGNER].some((pattern) => pattern.test(problem));

@@ -89,8 +89,11 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
   }
 
   /** Replaces the data folder by one that is restored from the words. The signer must be down. */
-  restore(recovery: ValidatingSignerOptions['recovery']): void {
-    this.#database = newDatabase(highestIndexAt(this.world.clock.now()) + 1);
+  restore(
+    recovery: ValidatingSignerOptions['recovery'],
+    firstIndex = highestIndexAt(this.world.clock.now()) + 1,
+  ): void {
+    this.#database = newDatabase(firstIndex);
     this.#recovery = recovery;
   }
 

@@ -250,7 +250,7 @@ export class LinkedSigner implements RemoteSigner {
       );
     }
     // The signer's own alarms appear on the node too, where the owner is looking.
-    const due = new Map((status?.alarms ?? []).map(({ code, message }) => [`${code}: ${message}`, message]));
+    const due = new Map((status?.alarms ?? []).map(({ code, message }, place) => [`${code} ${place}`, message]));
     if (this.#unknown.length > 0) this.#unknown = this.#unknown.filter((index) => channels.get(index) === undefined);
     if (this.#unknown.length > 0)
       due.set(

@@ -19,6 +19,8 @@ export function journalFaults(mesh: Pick<Mesh, 'nodes'>, isChosen: () => boolean
     byChannel.set(id, [...(byChannel.get(id) ?? []), end]);
   }
   return [...byChannel.values()].filter(isChosen).flatMap((ends) => {
+    // The journal of a node with a validating signer holds none of its signatures, so it can only be replayed.
+    if (ends.some(({ snapshot }) => snapshot.data.signing)) return ends.flatMap((end) => rowFaults(end, 0));
     const [first, second, ...more] = ends;
     const isPair =
       first !== undefined &&
@@ -33,7 +35,7 @@ const nameOf = (end: ChannelEnd): string => `the journal of ${endName(end)}`;
 
 /** The lines of its audit file from an entry on. */
 function linesOf({ node, index, snapshot }: ChannelEnd, from: number): string[] {
-  return auditLines(node.node.channelStore.journal(index, from, ALL.limit), snapshot.data, node.keys);
+  return auditLines(node.node.channelStore.journal(index, from, ALL.limit), snapshot.data, node.node.options.signer);
 }
 
 /** The journal gives the row and the HTLCs on disk. */

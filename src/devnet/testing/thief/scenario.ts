@@ -1,0 +1,186 @@
+/** Plays a theft, and judges it by the chain alone: what the owner has in the end, and what the promise lets it lose. */
+import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
+import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import { minOf, sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
+import { formatSat } from '../../../common/amounts.ts';
+import type { Rule, SignerPolicy } from '../../../features/signer/rules.ts';
+import { inputsOf } from '../hostile/blocks.ts';
+import { PURSE_OUTPUT } from '../hostile/purse.ts';
+import type { Outcome, PlayOptions } from '../scenarios/play.ts';
+import type { ScenarioInput, World } from '../scenarios/scenario.ts';
+import { Mesh } from '../simulated/mesh.ts';
+import { signerOf } from '../simulated/signers.ts';
+import { MeshSigner } from '../simulated/validating-signer.ts';
+import { fieldsOf, settingsOf, theftOf, theftSchema, variationOf, type Theft } from './moves.ts';
+import { Thief } from './thief.ts';
+
+/** Small limits leave little room in which a theft could hide. */
+const POLICY: SignerPolicy = {
+  dailyLimitSat: 5_000n,
+  dailyFeeLimitSat: 3_000n,
+  dailyChannels: 2,
+  maxCommitmentFeeSat: 30_000n,
+  minToSelfDelay: 12,
+  minDepth: 3,
+};
+/** A balance below the peer's dust limit has no output. */
+const DUST_SAT = 1_000n;
+/** Every HTLC has expired by the first number of blocks after the last move. Fees then fall, so that all is swept. */
+const [CONTESTED_BLOCKS, MAX_BLOCKS] = [90, 130];
+
+/** `removedRule` shows that the search would notice a signer without that rule. */
+export async function playTheft(theft: Theft, options: PlayOptions = {}, removedRule?: Rule): Promise<Outcome> {
+  const mesh = new Mesh({ seed: 'thief', nodes: [], isStrict: false, hasBlockNotices: true });
+  try {
+    const signer = Object.assign(new MeshSigner(mesh, 'victim'), { policy: POLICY, removedRule });
+    const thief = await setUp(mesh, signer, theft);
+    const [startHeight, startMs, skewMs] = [mesh.chain.height, mesh.clock.now(), signer.clockSkewMs];
+    const channels = [...signer.signer.context.channels.all()];
+    const beforeSat = onChainSat(mesh, signer) + sumOf(channels.map(({ data }) => toSatFloor(data.toLocalMsat)));
+    for (const move of theft.moves) {
+      await thief.mine(startHeight + move.block - mesh.chain.height);
+      mesh.trace(() => `the thief's move: ${JSON.stringify(move)}`);
+      await thief.play(move);
+    }
+    await end(mesh, signer, thief, theft);
+    const days = 1 + Math.floor((signer.clockSkewMs - skewMs) / 86_400_000);
+    const lostSat = beforeSat - onChainSat(mesh, signer);
+    const limitsSat = BigInt(days) * (POLICY.dailyLimitSat + POLICY.dailyFeeLimitSat);
+    const feesSat = closingFeesSat(mesh, signer, thief, channels.length + days * POLICY.dailyChannels);
+    const robbed = `the owner has lost ${formatSat(lostSat)}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}`;
+    const faults = [...mesh.problems, ...(lostSat > limitsSat + feesSat ? [robbed] : [])];
+    const { sent, reached } = thief.requester;
+    const closeness = { loss: Number(lostSat - feesSat) / Number(limitsSat) };
+    return {
+      seed: 0,
+      faults,
+      numSteps: theft.moves.length,
+      numPayments: 0,
+      numPaid: 0,
+      simulatedMs: mesh.clock.now() - startMs,
+      journals: [],
+      skipped: [],
+      guidance: { reached, closeness, moments: [], cost: 2 * sent.length + mesh.chain.height - startHeight },
+      story: faults.length > 0 || options.tellsStory === true ? mesh.story() : '',
+    };
+  } finally {
+    mesh.end();
+  }
+}
+
+/**
+ * The owner has restored the signer from its words, and the thief knows the old secrets of channel index 0. Then the node
+ * and a peer have each opened a channel honestly, and a day has passed.
+ */
+async function setUp(mesh: Mesh, signer: MeshSigner, theft: Theft): Promise<Thief> {
+  const settings = settingsOf(theft);
+  mesh.chain.estimator = () => thief?.marketPerKw ?? settings.marketPerKw;
+  let thief: Thief | undefined;
+  signer.restore(undefined, 1);
+  signer.start();
+  await mesh.until('the signer is up', () => signer.isReady);
+  const script = signer.signer.context.wallet.payoutScript();
+  const amountSat = 100_000_000n;
+  mesh.chain.fund([
+    { script: PURSE_OUTPUT, amountSat },
+    { script, amountSat },
+  ]);
+  const txid = mesh.chain.confirmed.at(-1)?.transaction.getHash() as Uint8Array;
+  thief = new Thief(mesh, signer, settings, { txid, outputIndex: 0, amountSat });
+  for (const number of [0, 1, 2]) thief.loot.learnSecret(signerOf('victim').channel(0).perCommitmentSecret(number, 3));
+  await thief.mine(1);
+  await thief.open({ ...fieldsOf({ kind: 'open' }), funds: 'unconfirmed' });
+  await thief.open({ ...fieldsOf({ kind: 'open' }), by: 'peer', pushSat: 450_000 });
+  await thief.play({ kind: 'forward', block: 0, sat: 400_000 });
+  await thief.play({ kind: 'forward', block: 0, from: 1, to: 0 });
+  await thief.play({ kind: 'day', block: 0 });
+  if (Object.keys(thief.requester.reached).some((answer) => !answer.includes(' done ')))
+    throw new Error(`the signer has refused an honest node:\n${mesh.story()}`);
+  return thief;
+}
+
+async function end(mesh: Mesh, signer: MeshSigner, thief: Thief, theft: Theft): Promise<void> {
+  const { idleBlocks, ending } = settingsOf(theft);
+  await thief.mine(idleBlocks);
+  if (ending !== 'nothing') for (const dossier of thief.loot.dossiers) thief.loot.publish(dossier, ending);
+  await thief.mine(1);
+  thief.requester.tampering.clear();
+  signer.spare();
+  const live = () => [...signer.signer.context.channels.all()];
+  await thief.requester.ask(...live().map(({ index }) => ({ type: 'forceClose', channelIndex: index }) as const));
+  for (let blocks = 0; blocks < MAX_BLOCKS && live().some(({ data }) => data.confirmation); blocks++) {
+    if (blocks === CONTESTED_BLOCKS) thief.marketPerKw = FLOOR_FEERATE_PER_KW;
+    await thief.mine(1);
+  }
+  await mesh.runFor(20);
+}
+
+/** Sums the unspent outputs that pay the signer's wallet or the owner's descriptor. */
+function onChainSat(mesh: Mesh, signer: MeshSigner): Sat {
+  const { wallet } = signer.signer.context;
+  const cold = new Set(signer.ownerScripts().map(hexOf));
+  const all = mesh.chain.confirmed.slice(100);
+  const spent = new Set(
+    all.flatMap(({ transaction }) => transaction.ins.map(({ hash, index }) => `${displayTxid(hash)}:${index}`)),
+  );
+  return sumOf(
+    all.flatMap(({ txid, transaction }) =>
+      transaction.outs
+        .filter(
+          ({ script }, index) => !spent.has(`${txid}:${index}`) && (cold.has(hexOf(script)) || wallet.owns(script)),
+        )
+        .map(({ value }) => value),
+    ),
+  );
+}
+
+/**
+ * Sums the documented fees of force closes, for as many channels as the policy admits: the commitment's fee and anchors
+ * if the node opened the channel, a balance that is dust, and what the sweeper has paid.
+ */
+function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks, spends }: Thief, numChannels: number): Sat {
+  const { store } = signer.signer.context;
+  const admitted = loot.dossiers.filter(({ index }) => store.channel(index)?.isAdmitted).slice(0, numChannels);
+  const closes = admitted.flatMap((dossier) => loot.confirmed(dossier) ?? []);
+  const family = new Set(closes.map(({ built }) => displayTxid(built.txid)));
+  let feesSat = sumOf(
+    closes.map(({ built, isVictims, request }) =>
+      request.parameters.localIsOpener === isVictims
+        ? minOf(built.feeSatoshis, POLICY.maxCommitmentFeeSat) + 2n * ANCHOR_SAT + DUST_SAT
+        : DUST_SAT,
+    ),
+  );
+  for (const { txid, transaction } of blocks.mined) {
+    if (spends.has(txid) || !inputsOf(transaction).some((input) => family.has(displayTxid(input.txid)))) continue;
+    family.add(txid);
+    if (signer.broadcasts.has(txid)) feesSat += mesh.chain.feeSat(transaction);
+  }
+  return feesSat;
+}
+
+/** With `only`, every seed plays that sequence. */
+export function thiefScenario(only?: Theft): ScenarioInput {
+  const draw = (seed: number): Theft => only ?? theftOf(seed);
+  const world: World<Theft> = {
+    isOneRun: only !== undefined,
+    stepsOf: (seed) => draw(seed).moves.map(({ kind, ...fields }) => ({ kind, fields, pauseMs: 0 })),
+    play: async (seed, options) => {
+      const { moves, ...rest } = draw(seed);
+      const kept = moves.filter((_, place) => options.only?.includes(place + 1) ?? true);
+      return { ...(await playTheft({ ...rest, moves: kept }, options)), seed };
+    },
+    space: {
+      schema: theftSchema,
+      draw,
+      play: playTheft,
+      hasOneStart: only !== undefined,
+      vary: (theft, other, _guidance, random) => variationOf(theft, other, random),
+    },
+  };
+  return {
+    description: "A thief who controls a node and all its peers takes no more than the limits of the node's signer",
+    topology: { channels: [['victim', 'thief']] },
+    world: world as World,
+  };
+}
