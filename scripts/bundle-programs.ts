@@ -8,6 +8,7 @@ import { build, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
 import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
+import { fewPackages } from './bundling/few-packages.ts';
 import { keyChecks } from './bundling/key-checks.ts';
 import { lazyHttp } from './bundling/lazy-http.ts';
 import { leftOut } from './bundling/left-out.ts';
@@ -69,7 +70,7 @@ const sharedErrors: Plugin = {
 };
 
 /** Bundles the sources with shared chunks, and returns the files that went into them. */
-async function bundle(sources: Readonly<Record<string, string>>): Promise<string[]> {
+async function bundle(sources: Readonly<Record<string, string>>, first: readonly Plugin[] = []): Promise<string[]> {
   const { metafile } = await build({
     entryPoints: Object.entries(sources).map(([out, source]) => ({
       out,
@@ -90,7 +91,7 @@ async function bundle(sources: Readonly<Record<string, string>>): Promise<string
     minifyWhitespace: true,
     lineLimit: 120,
     legalComments: 'none',
-    plugins: [ownUrls, sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp],
+    plugins: [...first, ownUrls, sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp],
     metafile: true,
     logLevel: 'warning',
   });
@@ -104,7 +105,10 @@ async function bundle(sources: Readonly<Record<string, string>>): Promise<string
 
 rmSync(OUT, { recursive: true, force: true });
 // Shared with the others, the daemon's code would be split into four times as many files, which take time and memory.
-const { runneld, ...otherPrograms } = programSources;
+const { runneld, signer, ...otherPrograms } = programSources;
 const inputs = [await bundle({ runneld }), await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS })];
+const ofSigner = await bundle({ signer }, [fewPackages]);
+inputs.push(ofSigner);
+recordInputs('signer', ofSigner);
 writeFileSync(join(OUT, 'LICENSES.txt'), licences(inputs.flat()));
 recordInputs('programs', inputs.flat());

@@ -68,6 +68,17 @@ const known: readonly {
     kind: 'unavailable',
     hint: 'check the outcome on the leader, or repeat the call there with the same invoice or idempotency key',
   },
+  {
+    code: /^signer_unreachable$/,
+    kind: 'unavailable',
+    hint: 'start the signer with `runnel signer run` on its machine, and try again',
+  },
+  {
+    code: /^signer_limit$/,
+    kind: 'refused',
+    hint: 'wait until earlier payments are 24 hours old, or raise daily_limit_sat in signer.toml and restart the signer',
+  },
+  { code: /^signer_/, kind: 'refused' },
   { code: /^postgres_/, kind: 'unavailable' },
   { code: /^storage_/, kind: 'unavailable' },
   // In these cases bitcoind has responded, and the message itself says what to do.

@@ -15,7 +15,15 @@ import { TipAge } from '../bitcoin/chain/tip-age.ts';
 import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
-import { ConfigError, type Config } from './config/config.ts';
+import type { Config as NodeConfig } from './config/config.ts';
+import { ConfigError } from './config/error.ts';
+
+/** A validating signer has these settings too. */
+interface Config {
+  readonly network: NodeConfig['network'];
+  readonly chain: Omit<NodeConfig['chain'], 'backend' | 'peers'>;
+  readonly tor: Partial<Pick<NodeConfig['tor'], 'mode'>>;
+}
 
 /**
  * A first start does not wait longer for an answer before it makes a seed. After this time, a backend that has not

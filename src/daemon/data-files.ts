@@ -9,6 +9,8 @@ export const TOWER_DATABASE_FILE = 'tower.db';
 export const LIGHT_CHAIN_FILE = 'chain.db';
 /** A tower may have no seed, so the key of its onion service is stored. */
 export const TOWER_ONION_KEY_FILE = 'tower-onion.key';
+/** A node with a validating signer has this file in place of a seed. */
+export const PAIRING_FILE = 'signer.pairing';
 /** A commit writes whole pages, and a payment changes a few bytes in several. Small pages halve what is written. */
 export const PAGE_BYTES = 1_024;
 

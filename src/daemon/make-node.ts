@@ -11,7 +11,7 @@ import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import { seedFromMnemonic } from '../bitcoin/keys/mnemonic.ts';
 import { createSigner } from '../bitcoin/keys/signer.ts';
 import { CONFIG_FILE, type Config } from './config/config.ts';
-import { DATABASE_FILE, PAGE_BYTES, TOWER_DATABASE_FILE } from './data-files.ts';
+import { DATABASE_FILE, PAGE_BYTES, PAIRING_FILE, TOWER_DATABASE_FILE } from './data-files.ts';
 import { originOfSeed } from './made-seed.ts';
 
 export interface NewNode {
@@ -27,7 +27,7 @@ export interface NewNode {
 
 /** Returns a file which shows that the folder is in use, or undefined if it has none. */
 export const fileOfNode = (dataDir: string): string | undefined =>
-  ['seed', DATABASE_FILE, BACKUP_FILE, TOWER_DATABASE_FILE]
+  ['seed', DATABASE_FILE, BACKUP_FILE, TOWER_DATABASE_FILE, PAIRING_FILE]
     .map((name) => join(dataDir, name))
     .find((path) => existsSync(path));
 

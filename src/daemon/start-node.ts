@@ -32,9 +32,10 @@ import { inSlices } from '../common/runtime/slices.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Database } from '../common/storage/database.ts';
 import { damagedError } from '../common/storage/errors.ts';
-import { buildNode, nodeApi, type Node } from '../features/all/node.ts';
+import { buildNode, nodeApi, type Node, type NodeOptions } from '../features/all/node.ts';
 import { servesLnd } from '../features/lnd/contract.ts';
 import type { NostrTransport } from '../features/nwc/transport.ts';
+import { withRemoteSigner } from '../features/signer/node/options.ts';
 import { nodeCashier } from '../features/tower/guests/node-cashier.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
 import { spreadRetries } from '../lightning/peers/retry-spread.ts';
@@ -55,6 +56,7 @@ import { originOfSeed } from './made-seed.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { openOwnStorage, type Storage } from './own-storage.ts';
+import { signerAccessOf } from './signer/node-side.ts';
 import { runningStep, startStep } from './start-progress.ts';
 import { dialerOf, nodeOnion, watchTor } from './tor.ts';
 import { noTowerApi } from './tower-api.ts';
@@ -73,6 +75,8 @@ export interface Lent {
 /** Starts a node on a data folder, with a real chain and real networks: see `StartNode`. */
 export const startNode: StartNode = async (...start) => {
   const [config, logger, , , appRates] = start;
+  // Refuses a log in PostgreSQL, which a node with a validating signer cannot have.
+  if (config.postgres.url !== undefined) signerAccessOf(config);
   if (config.postgres.url === undefined) return startWith(undefined, ...start);
   const { startFailover } = await import('./failover/start-failover.ts');
   return startFailover(start, (lent, signal) => startWith(lent, config, logger, signal, {}, appRates));
@@ -84,6 +88,7 @@ async function startWith(
 ): Promise<RunningNode> {
   let node: Node | undefined;
   if (!config.tower.enabled) mindTower(config, logger);
+  const access = signerAccessOf(config, files.seedWords !== undefined);
   const dialer = dialerOf(config);
   const rateSources = [...sourcesOf(config.rates.sources, dialer), ...appRates];
   if (config.network === 'main' && rateSources.some(({ name }) => name === FIXED))
@@ -107,8 +112,10 @@ async function startWith(
       (await import('./light-connection.ts')).connectLightChain(config, logger, () => node?.chainAlarms, dialer);
     release.push(() => connection.close());
     const backup = files.backup === undefined ? undefined : readBackupFile(files.backup);
-    const loaded =
-      lent?.loaded ?? (await loadSigner(config, files, logger, () => connection.checkBeforeSeed(), gateway?.nodeKey));
+    const loaded: Lent['loaded'] =
+      lent?.loaded ??
+      (access && { signer: access.keys.signer, origin: 'found' }) ??
+      (await loadSigner(config, files, logger, () => connection.checkBeforeSeed(), gateway?.nodeKey));
     const { signer } = loaded;
     const { database, gate, repaired } = storageOf(hexOf(signer.node.nodeId));
     const origin = originOfSeed(database, signer.node.nodeId, loaded.origin);
@@ -152,7 +159,8 @@ async function startWith(
     const addressWatch = new AddressWatch();
     release.push(() => addressWatch.stop());
     const publicNetwork = discoveryOf(config);
-    const building = buildNode({
+    const transport = new TcpTowerTransport(systemClock, dialer);
+    const options: NodeOptions = {
       version: packageVersion(),
       loadScriptVerifier,
       dialable,
@@ -174,7 +182,7 @@ async function startWith(
       givenGraph:
         config.givenGraphFile === undefined ? undefined : readFileBytes(config.givenGraphFile, MAX_GRAPH_BYTES),
       bridge: gateway?.bridge,
-      towerTransport: new TcpTowerTransport(systemClock, dialer),
+      towerTransport: transport,
       nostr: nostrOf(config, dialer),
       sendWebhook: httpSender({ dialer }),
       tor: onion?.info,
@@ -209,7 +217,8 @@ async function startWith(
       schedule: (run) => void setImmediate(() => metrics.timed(run)),
       whenIdle: (run) => gate.after(() => void setImmediate(run)),
       onFatal: fail,
-    });
+    };
+    const building = buildNode(access ? withRemoteSigner(options, { ...access, transport }) : options);
     const started = (node = await inSlices(building, setImmediate));
     tor?.start(started.alarms);
     await started.load();

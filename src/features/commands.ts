@@ -7,5 +7,6 @@ export { lnd } from './lnd/commands.ts';
 export { mail } from './mail/commands.ts';
 export { nwc } from './nwc/commands.ts';
 export { selling } from './selling/commands.ts';
+export { signer } from './signer/commands.ts';
 export { tower } from './tower/commands.ts';
 export { webhooks } from './webhooks/commands.ts';

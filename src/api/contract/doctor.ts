@@ -6,6 +6,7 @@ import { methodForPrograms } from '../method.ts';
 export const checkNames = [
   'node',
   'failover',
+  'signer',
   'chain',
   'clock',
   'peers',

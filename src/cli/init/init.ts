@@ -164,19 +164,33 @@ async function chooseSeed(
   wordsFile: string | undefined,
   person: Person | undefined,
 ): Promise<NewNode['seed']> {
-  let { passphrase } = config;
-  if (options.passphrase === false && passphrase !== undefined)
+  const passphrase = await choosePassphrase(config.passphrase, options.passphrase !== false, person);
+  const mnemonic = await newWords(wordsFile === undefined ? person : undefined, birthHeightOf(config));
+  return { mnemonic, passphrase, wordsFile };
+}
+
+/** `given` comes from a file or the variable, and `isWanted` is false with `--no-passphrase`. */
+export async function choosePassphrase(
+  given: string | undefined,
+  isWanted: boolean,
+  person: Person | undefined,
+  example = SCRIPT_EXAMPLE,
+): Promise<string | undefined> {
+  if (!isWanted && given !== undefined)
     throw new UsageError(
       '--no-passphrase: RUNNEL_PASSPHRASE or passphrase_file gives one, which the daemon would use',
-      SCRIPT_EXAMPLE,
+      example,
     );
-  if (options.passphrase !== false && passphrase === undefined) {
-    if (person === undefined) throw missingFlags([PASSPHRASE_FLAGS]);
-    passphrase = await askPassphrase(person);
-  }
+  if (!isWanted || given !== undefined) return given;
+  if (person === undefined) throw new UsageError(missingFlags([PASSPHRASE_FLAGS]).message, example);
+  return askPassphrase(person);
+}
+
+/** Returns the words of a new seed, once the person has written them down. */
+export async function newWords(person: Person | undefined, birthHeight: number | undefined): Promise<string> {
   const mnemonic = generateMnemonic((size) => new Uint8Array(randomBytes(size)));
-  if (wordsFile === undefined && person !== undefined) await confirmWords(person, mnemonic, birthHeightOf(config));
-  return { mnemonic, passphrase, wordsFile };
+  if (person !== undefined) await confirmWords(person, mnemonic, birthHeight);
+  return mnemonic;
 }
 
 /** Returns undefined for the testnets, and for a signet that may be a custom one, as that of a bitcoind. */
@@ -186,7 +200,7 @@ function birthHeightOf({ network, chain }: Config): number | undefined {
 }
 
 /** While a signal has a listener, Node.js does not let it end the process in the middle of `write`. */
-function uninterrupted<Result>(write: () => Result): Result {
+export function uninterrupted<Result>(write: () => Result): Result {
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   const ignore = (): void => {};
   for (const signal of signals) process.on(signal, ignore);

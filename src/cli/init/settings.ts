@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
-import { usualRpcPort, type Config } from '../../daemon/config/config.ts';
+import type { Config } from '../../daemon/config/config.ts';
 import { configKeys } from '../../daemon/config/keys.ts';
-import type { Network } from '../../daemon/config/written-forms.ts';
+import { usualRpcPort, type Network } from '../../daemon/config/written-forms.ts';
 import { UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
 import { readAlias, readBackend, readNetwork, readPath, readPeers, readRpcUrl } from './answers.ts';
@@ -130,7 +130,7 @@ export async function askSettings(
     if (user !== (rpc.user ?? user))
       throw new UsageError('expected the user in either --chain-rpc-url or --chain-rpc-user, got both', SCRIPT_EXAMPLE);
     if (user === undefined) {
-      const usual = join(bitcoindFolder(environment), BITCOIND_FOLDERS[network], '.cookie');
+      const usual = usualCookieFile(network, environment);
       chain.rpc_cookie_file = await answer('--chain-rpc-cookie-file', {
         prompt: "bitcoind's cookie file",
         usual,
@@ -165,3 +165,6 @@ export async function askSettings(
   });
   return { network, ...(alias !== undefined && { alias }), chain };
 }
+
+export const usualCookieFile = (network: Network, environment: Surroundings['environment']): string =>
+  join(bitcoindFolder(environment), BITCOIND_FOLDERS[network], '.cookie');

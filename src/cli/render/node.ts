@@ -1,5 +1,6 @@
-/** Renders the node, its peers and the graph for people. */
 import type { FailoverInfo } from '../../api/contract/failover.ts';
+/** Renders the node, its peers and the graph for people. */
+import { signerText } from '../../api/contract/signer-text.ts';
 import { isWithoutNode } from '../../api/without-node.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
@@ -87,6 +88,7 @@ const infoText = (info: Output<'getinfo'>, factsOf: typeof runningFacts): string
     ...(isWithoutNode(info)
       ? { network: info.network, 'not up yet': failover?.role === 'leader' ? info.startup : undefined }
       : factsOf(info)),
+    signer: info.signer && signerText(info.signer),
     'API port': info.apiPort,
     'remote API': info.remote?.addresses.map((address) => `https://${address}`),
     'TLS fingerprint': info.remote?.fingerprint,

@@ -17,6 +17,12 @@ const consequences = {
     old: 'the chain has no new blocks, so the tower may miss a breach',
     cannotBroadcast: 'the tower cannot broadcast, so it could not punish a breach',
   },
+  signer: {
+    waiting: 'the signer is waiting for its chain backend and cannot enforce any channel',
+    away: "the signer's chain backend is unavailable, so it cannot enforce any channel",
+    old: "the signer's chain has no new blocks, so forwards count towards its spending limit",
+    cannotBroadcast: 'the signer cannot broadcast, so it could neither punish a breach nor claim an HTLC in time',
+  },
 } as const;
 
 /**

@@ -5,21 +5,21 @@
 import { dirname, join } from 'node:path';
 import { TomlError } from 'smol-toml';
 import type { z } from 'zod';
-import { RunnelError } from '../../../protocols/errors.ts';
 import { userPath } from '../../adapters/files/paths.ts';
 import { readTextFile } from '../../adapters/files/read-file.ts';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
-import { abridged, firstProblems } from '../../common/input/error-size.ts';
+import { abridged } from '../../common/input/error-size.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { readSetting } from '../../common/input/field-values.ts';
 import { coldContradictions } from '../../features/cold/check-settings.ts';
+import { ConfigError } from './error.ts';
 import { adviceForKey, configKeys, keyNamed, type ConfigKey } from './keys.ts';
 import { readPassphrase, type Passphrase } from './passphrase.ts';
 import { publicContradictions } from './public-settings.ts';
 import { configSchema } from './schema.ts';
 import { parseToml, tomlFault } from './toml.ts';
 import { torContradictions, withTorDefaults } from './tor-rules.ts';
-import { inUsualForm, networkNamed, splitLogin } from './written-forms.ts';
+import { inUsualForm, networkNamed, splitLogin, usualRpcPort } from './written-forms.ts';
 
 /** The complete and valid configuration. Amounts are bigint, and paths absolute. */
 export type Config = z.output<typeof configSchema> &
@@ -34,24 +34,13 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
 }
 
-/**
- * Thrown when the configuration is wrong. The message has a line for each wrong key: what was expected, what came, and
- * from where.
- */
-export class ConfigError extends RunnelError {
-  constructor(problems: readonly string[], options?: ErrorOptions) {
-    const first = firstProblems(problems);
-    super('config_invalid', first.join('\n'), { problems: first }, options);
-  }
-}
+export { ConfigError };
 
 export const CONFIG_FILE = 'runneld.toml';
 const MAX_FILE_BYTES = 1024 * 1024;
 const MAX_SHOWN_CHARACTERS = 300;
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-export const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
 
 interface Entry {
   readonly value: unknown;

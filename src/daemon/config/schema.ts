@@ -359,6 +359,13 @@ export const configSchema = z.strictObject({
         ),
     })
     .describe('Watchtowers'),
+  signer: z
+    .strictObject({
+      address: hostPort
+        .optional()
+        .describe("Address of the validating signer, as host:port; the data folder needs the signer's signer.pairing"),
+    })
+    .describe('Validating signer'),
   journal: z
     .strictObject({
       checkpointEntries: integer(10, 1_000_000)

@@ -28,6 +28,8 @@ export function withPort(text: string, port: number): string {
 
 export const LIGHTNING_PORT = 9735;
 export const MESH_PORT = 9736;
+export const SIGNER_PORT = 9739;
+export const usualRpcPort = { regtest: 18_443, signet: 38_332, testnet4: 48_332, test: 18_332, main: 8_332 };
 const MESH_HOST = /^\/(?:ip[46]|dns[46]?)\/[^/]+$/;
 
 const textsOf = (value: unknown): string[] => [value].flat().filter((item) => typeof item === 'string');
@@ -69,6 +71,7 @@ const READERS: Readonly<Record<string, (text: string, others: OtherSettings) => 
   'lightning.listen': (text) => withPort(text, LIGHTNING_PORT),
   'lightning.announce': (text, { valueOf }) =>
     addingPort(text, () => listeningPort(valueOf('lightning.listen'), LIGHTNING_PORT, portOfHost)),
+  'signer.address': (text) => withPort(text, SIGNER_PORT),
   'tower.listen': (text) => withPort(text, TOWER_PORT),
   'tower.announce': (text, { valueOf }) =>
     addingPort(text, () => listeningPort(valueOf('tower.listen'), TOWER_PORT, portOfHost)),

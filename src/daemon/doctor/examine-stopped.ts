@@ -11,8 +11,10 @@ import { broadcastProblemOf, hasPrivateBroadcast, NOT_PRIVATE } from '../../bitc
 import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
 import { wantedChain } from '../chain-connection.ts';
 import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
-import { clusterRestartOf, DATABASE_FILE, towerFlagOf } from '../data-files.ts';
+import { clusterRestartOf, DATABASE_FILE, PAIRING_FILE, towerFlagOf } from '../data-files.ts';
 import { findPortObstacle, listenersOf } from '../port-obstacle.ts';
+import { SIGNER_DATABASE_FILE } from '../signer/files.ts';
+import { signerAccessOf } from '../signer/node-side.ts';
 import { askBitcoind, clockByBitcoind } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
 import { checksOf, failed, ok, skipped, warning, type Finding, type Findings } from './finding.ts';
@@ -25,8 +27,12 @@ const NOT_RUNNING = 'the node does not run';
 export async function examineStopped(dataDir: string, environment: Environment): Promise<Check[]> {
   const towerFlag = towerFlagOf(dataDir);
   const has = (file: string): boolean => existsSync(join(dataDir, file));
+  if (has(SIGNER_DATABASE_FILE)) {
+    const advice = `check it with \`runnel signer status --datadir ${shellWord(dataDir)}\``;
+    return checksOf({ node: failed(`${dataDir} holds a validating signer, and no node`, advice) }, 'there is no node');
+  }
   const isStandbyFolder = (environment.RUNNEL_POSTGRES_URL ?? '') !== '';
-  if (towerFlag === undefined && !isStandbyFolder && !['seed', CONFIG_FILE, DATABASE_FILE].some(has)) {
+  if (towerFlag === undefined && !isStandbyFolder && !['seed', CONFIG_FILE, DATABASE_FILE, PAIRING_FILE].some(has)) {
     const advice = 'make one with `runnel init`, or name another data folder with --datadir or RUNNEL_DIR';
     return checksOf({ node: failed(`there is no node in ${dataDir}`, advice) }, 'there is no node');
   }
@@ -57,6 +63,7 @@ export async function examineStopped(dataDir: string, environment: Environment):
 
 function seedObstacle(config: Config): Finding | undefined {
   try {
+    if (signerAccessOf(config) !== undefined) return undefined;
     const state = seedFileState(config.dataDir);
     if (state === 'absent' && existsSync(join(config.dataDir, DATABASE_FILE)))
       return failed(
@@ -74,7 +81,9 @@ function seedObstacle(config: Config): Finding | undefined {
     if (!(error instanceof RunnelError)) throw error;
     return failed(
       `the node cannot start: ${error.message}`,
-      'correct the passphrase, or restore the node from its 24 words',
+      error instanceof ConfigError
+        ? `correct that in ${CONFIG_FILE}`
+        : 'correct the passphrase, or restore the node from its 24 words',
     );
   }
 }

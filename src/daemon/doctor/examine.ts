@@ -36,6 +36,7 @@ import {
   checkFeeReserve,
   checkLiquidity,
   checkReachability,
+  checkSigner,
   checkTowers,
   LIGHT_ADVICE,
 } from './node-checks.ts';
@@ -112,17 +113,19 @@ interface Examination {
 async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination> {
   const info = await daemon.api.getinfo({});
   // A node that has not read all blocks knows neither its coins nor its channels.
-  if (!isUp) return { findings: {}, alarms: info.alarms };
+  const signer = info.signer && checkSigner(info.signer, info.blockHeight);
+  if (!isUp) return { findings: { signer }, alarms: info.alarms };
   const overview = await daemon.api.overview({});
   const { peers } = await daemon.api.peers({});
   const config = daemon.premises?.config;
   const findings = {
+    signer,
     chain: checkChain(info),
     peers: checkPeers(peers, config, info),
     reachability: checkReachability(info),
     feeReserve: checkFeeReserve(overview),
     backup: await checkBackup(daemon),
-    towers: checkTowers(overview),
+    towers: signer ? ok('the signer punishes breaches itself') : checkTowers(overview),
     liquidity: checkLiquidity(overview, await daemon.api.receivable({}), knowsProvider(peers, config)),
   };
   return { findings, alarms: info.alarms };
@@ -131,8 +134,8 @@ async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination
 /** Reads the files that a restore needs as they are on disk, and not as the node remembers them. */
 async function checkBackup({ api, premises }: Examined): Promise<Finding> {
   if (premises !== undefined) {
-    const { dataDir } = premises.config;
-    if (!existsSync(join(dataDir, 'seed')))
+    const { dataDir, signer } = premises.config;
+    if (signer.address === undefined && !existsSync(join(dataDir, 'seed')))
       return failed(
         `the file \`seed\` is missing in ${dataDir}`,
         'put a copy of it back, or add --restore-seed with its 24 words to the next start',

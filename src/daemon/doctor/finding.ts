@@ -14,11 +14,11 @@ export const failed = (message: string, advice: string): Finding => ({ status: '
 
 /**
  * Returns all checks in their order. One without a finding is skipped, for the reason `otherwise`. A node on SQLite alone
- * has no check `failover`.
+ * has no check `failover`, and a node with its own keys has no check `signer`.
  */
 export const checksOf = (findings: Findings, otherwise: string): Check[] =>
   checkNames
-    .filter((name) => name !== 'failover' || findings.failover !== undefined)
+    .filter((name) => (name !== 'failover' && name !== 'signer') || findings[name] !== undefined)
     .map((name) => ({ name, ...(findings[name] ?? skipped(otherwise)) }));
 
 /** Each of these alarms shows in its check, and any other in the check `node`. */
@@ -26,6 +26,9 @@ const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
   chain_away: 'chain',
   chain_old: 'chain',
   cannot_broadcast: 'chain',
+  signer_unreachable: 'signer',
+  signer_refused: 'signer',
+  signer_alarm: 'signer',
   tor_away: 'reachability',
   fee_reserve_low: 'feeReserve',
   no_fee_coins: 'feeReserve',

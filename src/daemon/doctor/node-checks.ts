@@ -3,6 +3,9 @@ import { isIP } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
+import type { SignerInfo } from '../../api/contract/node.ts';
+import { signerText } from '../../api/contract/signer-text.ts';
+import { alarmAdvice } from '../../common/alarms/alarm-advice.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { counted } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
@@ -92,6 +95,17 @@ export function checkCopies({ copies, awaitsCopy }: Output<'peerbackups'>, numCh
   return warning(
     `${has}, but no peer stores it`,
     'keep a copy on another machine: `runnel backup export --out <file>`',
+  );
+}
+
+export function checkSigner(signer: SignerInfo, nodeHeight: number): Finding {
+  const message = `the signer at ${signerText(signer)}`;
+  if (signer.problem !== undefined) return failed(message, alarmAdvice.signer_unreachable);
+  const lag = nodeHeight - (signer.blockHeight ?? nodeHeight);
+  if (lag <= 2) return ok(message);
+  return failed(
+    `the signer is ${lag} blocks behind the node`,
+    "check the signer's bitcoind: the signer may miss a deadline",
   );
 }
 

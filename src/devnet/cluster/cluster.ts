@@ -20,6 +20,7 @@ import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
 import { writeScript } from './script.ts';
+import { SIGNED_NODE, SignerProcess } from './signer-process.ts';
 import type { Settings, StateFolder } from './state.ts';
 import { TOWER_NAME, TowerProcess } from './tower-process.ts';
 import { forEachLimited } from './wait.ts';
@@ -35,6 +36,8 @@ export interface Cluster {
   readonly chain: ChainProcess;
   readonly nodes: readonly NodeProcess[];
   readonly tower?: TowerProcess;
+  /** The first node's validating signer. */
+  readonly signer?: SignerProcess | undefined;
   readonly links: Links;
   /** Present in a cluster with a graph. */
   readonly standIns?: ClusterStandIns | undefined;
@@ -70,6 +73,7 @@ export interface ClusterStart {
   readonly mempool?: MempoolKind | undefined;
   /** True to have Runnel's nodes serve lnd's API. */
   readonly lndApi?: boolean | undefined;
+  readonly hasSigner?: boolean | undefined;
   readonly network?: NetworkPlan | undefined;
   readonly onStarted?: (name: string) => void;
 }
@@ -83,6 +87,7 @@ export async function startCluster({
   chainBackend,
   mempool,
   lndApi = false,
+  hasSigner = false,
   network,
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
@@ -105,6 +110,8 @@ export async function startCluster({
   // lnd and eclair also wait for a chain whose last block is old, so at least one is mined.
   if (isMixed) await chain.mine(Math.max(1, FIRST_USABLE_HEIGHT - (await chain.height())));
   onStarted?.('chain');
+  const signer = await SignerProcess.start(group, state, chain, hasSigner);
+  if (signer !== undefined) onStarted?.(`${SIGNED_NODE}'s signer`);
   const optionsOf = (name: string, apiPort = 0) => ({
     name,
     dataDir: state.dataDir(name),
@@ -144,6 +151,7 @@ export async function startCluster({
     const own = ['--nwc-relays', nostrRelay, ...flags, ...(isMixed ? MIXED_FLAGS : []), ...flagsOf(given)];
     const servesLnd = lndApi && implementation === undefined;
     if (servesLnd) own.push(...(await lndFlagsFor(state.dataDir(name))));
+    if (signer !== undefined && name === SIGNED_NODE) own.push('--signer-address', signer.address);
     const gateway = standIns?.gatewayOf(given);
     if (standIns !== undefined && gateway === undefined) own.push('--given-graph-file', standIns.graphPath);
     const options = { ...optionsOf(name, ownPort), ...ports, implementation, gateway, alias, servesLnd, flags: own };
@@ -164,7 +172,7 @@ export async function startCluster({
     const lightningPort = settings.ports[listed.length + index] ?? 0;
     nodes[index] = await startNode(node, { port, lightningPort, apiPort: apiPorts[index] ?? 0 });
   });
-  return { chain, nodes, links: new Links(nodes), standIns, startNode, ...(tower && { tower }) };
+  return { chain, nodes, links: new Links(nodes), standIns, signer, startNode, ...(tower && { tower }) };
 }
 
 /**

@@ -49,6 +49,8 @@ export interface ClusterOptions {
   readonly tower: boolean;
   /** True to give the first node a log in PostgreSQL and a standby. */
   readonly standby?: boolean;
+  /** True to give the first node a validating signer. */
+  readonly signer?: boolean;
   /** True to have the nodes serve lnd's API. */
   readonly lndApi?: boolean;
   readonly dashboard: boolean;
@@ -84,6 +86,7 @@ Examples:
   $ ${program} --keep ~/mesh            # the next run continues with the same nodes and channels
   $ ${program} --tower                  # let a node cheat in the browser, and watch the tower punish it
   $ ${program} --standby                # kill alice, and watch her standby take over
+  $ ${program} --signer                 # alice cannot spend more than her signer allows
   $ ${program} --lnd-api                # for lncli, LNbits, Ride The Lightning and ln-service
   $ ${program} --check --json`;
 
@@ -196,6 +199,7 @@ export function createClusterCommand(program: string): Command {
       '--standby',
       'Run a PostgreSQL with a replica, and a standby for alice; --check kills her leader under traffic',
     )
+    .option('--signer', "Keep alice's keys in a validating signer; --check has her break its limit, and kills it")
     .option('--lnd-api', "Serve lnd's gRPC and REST API on every node, for lncli and other programs written for lnd")
     .option(
       '--dashboard-port <port>',

@@ -7,6 +7,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 export const programSources = {
   runneld: 'src/cli/runneld.js',
   runnel: 'src/cli/runnel.js',
+  signer: 'src/cli/signer.js',
   gateway: 'src/cli/gateway.js',
   cluster: 'src/devnet/cluster/main.js',
   chain: 'src/devnet/regtest/main.js',

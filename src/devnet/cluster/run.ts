@@ -29,6 +29,7 @@ import { assertPortFree } from './ports.ts';
 import { ProcessGroup, type ManagedProcess } from './process.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
+import { assertSignerFits, checkSigner } from './signer-process.ts';
 import { channelEnds, takeFirstSnapshot, takeLaterSnapshot, type NodeSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
 import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
@@ -69,6 +70,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   // This is checked first, so that an error leaves nothing behind.
   if (options.chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
   if (options.standby === true) assertStandbyFits(options);
+  if (options.signer === true) assertSignerFits(options);
   if (options.dashboardPort !== undefined) await assertPortFree(options.dashboardPort, '--dashboard-port');
   const saved = options.from === undefined ? undefined : savedMesh(options.from, readMeshFile(options.from));
   const written = options.file === undefined ? saved && nodesOf(saved) : await readTopology(options.file);
@@ -127,7 +129,8 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
         ? await withFirstSales(cluster, layoutOf(settings), tried, (text) => progress.say(text))
         : tried;
       const cheated = options.check && options.tower ? await withCheat(cluster, paid, progress, signal) : paid;
-      const report = options.check ? await withFailover(cluster, cheated, settings, progress) : cheated;
+      const signed = options.check ? await withSigner(cluster, cheated, progress) : cheated;
+      const report = options.check ? await withFailover(cluster, signed, settings, progress) : signed;
       hasFailed = report.problems.length > 0;
       show(report, dashboard?.link, options, progress);
     } else {
@@ -206,6 +209,7 @@ async function bringUp({ options, settings, edges, group, state, progress, ...gi
     apiPorts: apiPortsOf(options, count + 1),
     ...given,
     lndApi: options.lndApi,
+    hasSigner: options.signer,
     chainBackend: options.chainBackend,
     mempool: options.mempool,
     onStarted: (name) => progress.say(`${name} is up`),
@@ -278,6 +282,12 @@ async function withCheat(cluster: Cluster, report: Report, progress: Progress, s
   const plan = await planCheat(cluster, richest.name, richest.channelId);
   const cheat = await checkCheat(cluster, plan, { pauseMs: 0, signal, onStep: ({ text }) => progress.say(text) });
   return { ...report, cheat, problems: [...report.problems, ...cheat.problems] };
+}
+
+async function withSigner({ signer, nodes: [first] }: Cluster, report: Report, progress: Progress): Promise<Report> {
+  if (signer === undefined || first === undefined) return report;
+  const problems = await checkSigner(signer, first, (text) => progress.say(text));
+  return { ...report, problems: [...report.problems, ...problems] };
 }
 
 /** Kills the leader of the node that has a standby, and adds the faults that this shows. */

@@ -99,7 +99,7 @@ ${page}${cheating}Try this in another terminal:
   ${first} close <a channel> --force
   ${first} pending                  # shows when its money is back
 ${buying}${watching}${own}  ${first} --help${steering}
-${graphHints(cluster, dashboard !== undefined)}${failoverHints(cluster, dashboard !== undefined)}${lndHints(cluster)}
+${graphHints(cluster, dashboard !== undefined)}${failoverHints(cluster, dashboard !== undefined)}${signerHints(cluster)}${lndHints(cluster)}
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})
 Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(state.path)} to continue` : ' and deletes their data'}.`;
@@ -114,6 +114,18 @@ The other nodes of the graph are stand-ins:
   ${name} cluster network                         # lists the largest, and the HTLCs that they hold
   ${name} cluster network-invoice <node> 200000   # then: ${name} pay <the invoice>
   ${name} cluster network-pay <node> <invoice>
+`;
+}
+
+function signerHints({ signer, nodes }: Cluster): string {
+  if (signer === undefined) return '';
+  const [name, datadir] = [nodes[0]?.name, `--datadir ${shellWord(signer.folder)}`];
+  return `
+${name}'s keys are in a validating signer, whose policy is signer.toml in its folder:
+
+  ${name} signer status ${datadir}
+  kill -9 ${signer.pid}   # ${name} cannot pay or forward until you start it again:
+  ${name} signer run ${datadir}
 `;
 }
 

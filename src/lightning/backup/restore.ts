@@ -54,7 +54,8 @@ export function planRestore(content: BackupContent, known: KnownChannels, signer
     refused: content.channels.filter(isKnown),
     streams: (content.streams ?? []).filter(isNew),
     scanFromHeight: content.scanFromHeight,
-    nextChannelIndex: pastUnknownIndexes(content.nextChannelIndex),
+    // A validating signer tells the node which indexes are free.
+    nextChannelIndex: signer === undefined ? 0 : pastUnknownIndexes(content.nextChannelIndex),
   };
 }
 

@@ -57,7 +57,9 @@ interface Parts {
   readonly onchainResolver: Pick<OnchainResolver, 'update'>;
 }
 
-type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
+type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'> & {
+  readonly signer?: Pick<LightningOptions['signer'], 'isRemote'>;
+};
 
 /**
  * Prevents force closes of unverified channels, following the rules in `machines/doubt`. If the stored state is stale,
@@ -91,7 +93,11 @@ export class UnverifiedChannels {
     const { channels } = this.#parts;
     this.#reportRepairs();
     const due = this.#states.get(EVERY_CHANNEL);
-    if (due !== undefined) await this.#markEachUnverified(due);
+    // A validating signer has its own state: it broadcasts no revoked commitment, and uses no keys twice.
+    if (due !== undefined && this.#options.signer?.isRemote) {
+      this.#store.save(EVERY_CHANNEL, 'trusted');
+      this.#states = this.#store.all();
+    } else if (due !== undefined) await this.#markEachUnverified(due);
     for (const [index, doubt] of this.#states) {
       const channel = channels.get(index);
       if (channel === undefined || isSettled(channel)) this.#send(index, { type: 'settled' });

@@ -24,6 +24,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   discovery: async () => (await import('../../../machines/discovery/discovery.machine.ts')).discoveryMachine,
   waking: async () => (await import('../../../machines/waking/waking.machine.ts')).wakingMachine,
   role: async () => (await import('../../../machines/failover/role.machine.ts')).roleMachine,
+  'signer-link': async () => (await import('../../../machines/signer/link.machine.ts')).signerLinkMachine,
   'peer-copy': async () => (await import('../../../machines/backup/peer-storage.machine.ts')).peerStorageMachine,
   'bitcoin-peer': async () => (await import('../../../machines/light/bitcoin-peer.machine.ts')).bitcoinPeerMachine,
   'light-chain': async () => (await import('../../../machines/light/light-chain.machine.ts')).lightChainMachine,

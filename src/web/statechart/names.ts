@@ -16,6 +16,7 @@ export const chartTitles = {
   discovery: 'Search for gossip peers',
   waking: 'Startup and wake from sleep',
   role: 'Role of a machine in failover',
+  'signer-link': 'Connection to a validating signer',
   'peer-copy': 'Peer storage backup',
   doubt: 'Unverified channel state',
   'bitcoin-peer': 'Bitcoin peer of a light node',

@@ -32,6 +32,7 @@ export interface ControlOptions {
   readonly nodes: readonly ControlledNode[];
   readonly tower?: ControlledDaemon;
   readonly standby?: Readonly<Record<'node' | 'daemon', ControlledDaemon>>;
+  readonly signer?: object | undefined;
   readonly cheats: Pick<Cheats, 'last' | 'begin' | 'assertFree' | 'close'>;
   readonly lessons?: Pick<Lessons, 'last' | 'assertNone' | 'onChange' | 'close'>;
   readonly chain: ChainControlOptions['chain'] & Pick<ChainProcess, 'height'>;
@@ -173,9 +174,13 @@ export class ClusterControl {
     return [tower, standby?.daemon].find((daemon) => daemon?.name === name) ?? this.node(name);
   }
 
-  /** Throws `ApiError` if the cluster has a standby. With `name`, it throws only if that is the standby's node. */
+  /** Throws `ApiError` if the cluster has a standby or a signer. With `name`, it throws only if that is the standby's node. */
   assertNoStandby(work: keyof typeof refusals, name?: string): void {
-    const { standby } = this.#options;
+    const { standby, signer } = this.#options;
+    if (signer !== undefined && (work === 'pause' || work === 'cheat' || work === 'lesson'))
+      throw new ApiError('refused', 'has_signer', "a cluster cannot copy, rewind or read its signer's data for that", {
+        hint: 'start a cluster without --signer',
+      });
     if (standby === undefined || (name !== undefined && name !== standby.node.name)) return;
     throw new ApiError('refused', 'has_standby', `a cluster with a standby cannot do that, since ${refusals[work]}`, {
       hint: 'start a cluster without --standby',

@@ -57,7 +57,7 @@ export function withRemoteSigner<Options extends NodeOptions>(options: Options, 
         for (const transaction of transactions) await broadcast(transaction);
       },
     }),
-    cold: { ...cold, descriptor: cold?.descriptor ?? pairing.descriptor, gapLimit: DESCRIPTOR_GAP, firstIndex: 0 },
+    cold: { ...cold, descriptor: pairing.descriptor, gapLimit: DESCRIPTOR_GAP, firstIndex: 0 },
     zeroConfPeers: [],
     dualFunding: false,
     opensZeroFee: false,

@@ -117,14 +117,18 @@ export class LinkedSigner implements RemoteSigner {
   }
 
   /** Resolves when the signer has signed a transaction of the wallet. The signer broadcasts it. */
-  spend(transaction: Transaction): Promise<void> {
+  async spend(transaction: Transaction): Promise<void> {
+    // The signer has another chain backend, and may not have seen the block with the inputs yet.
+    const isBehind = (): boolean => this.#link.signs && (this.#link.status?.height ?? 0) < this.#node.feed.height;
+    for (let waitedMs = 0; isBehind() && waitedMs < PATIENCE_MS; waitedMs += 50) await this.#tasks.sleep(50);
     const txid = transaction.getId();
     const unreachable = (): Error => new ChainUnavailableError(`the signer is unreachable: ${this.#link.problem}`);
-    if (!this.#link.signs) return Promise.reject(unreachable());
+    if (!this.#link.signs) throw unreachable();
     return new Promise((resolve, reject) => {
       const onRefused = (refusal: Refused): boolean => {
         this.#refused(undefined, refusal);
-        reject(new BroadcastRejectedError(txid, `the signer refuses it (rule ${refusal.rule}): ${refusal.reason}`));
+        const message = `the signer refuses the transaction (rule ${refusal.rule}): ${refusal.reason}`;
+        reject(Object.assign(new BroadcastRejectedError(txid, message), { message }));
         return true;
       };
       // The node repeats its unconfirmed transactions with each block, so an unanswered one need not wait.

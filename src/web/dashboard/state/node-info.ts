@@ -35,7 +35,7 @@ export function followNodeInfo(): void {
     numChannels.value = numActiveChannels + numInactiveChannels + numPendingChannels;
   });
   setInterval(() => {
-    if (nodeInfo.value?.failover !== undefined && !document.hidden) loader?.invalidate();
+    if ((nodeInfo.value?.failover ?? nodeInfo.value?.signer) !== undefined && !document.hidden) loader?.invalidate();
   }, FAILOVER_REFRESH_MS);
   onEvent(({ type }) => {
     if (type === 'block' || type === 'alarm' || type === 'peer') loader?.invalidate();

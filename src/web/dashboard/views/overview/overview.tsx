@@ -30,14 +30,15 @@ import { COVER_REFRESH_MS, CoverLine } from '../towers/cover-line.tsx';
 import { Guests } from '../towers/guests.tsx';
 import { towerLoads } from '../towers/loads.ts';
 import { TowerOverview } from '../towers/tower-overview.tsx';
-import './overview.css';
 import { Towers } from '../towers/towers.tsx';
+import './overview.css';
 import { activityOf, MOST_RECENT, type Activity, type Recent } from './activity.ts';
 import { Alarms } from './alarms.tsx';
 import { Balance } from './balance.tsx';
 import { ClusterSummary } from './cluster-summary.tsx';
 import { Figures, Pair } from './figures.tsx';
 import { NextStep } from './next-step.tsx';
+import { SignerPanel } from './signer.tsx';
 import { SyncLine } from './sync-line.tsx';
 
 /** Shows the overview of a node or tower, or of a whole cluster if the address names no node. */
@@ -106,6 +107,7 @@ function NodeOverview() {
           </div>
           {overview.risk !== undefined && <Risk risk={overview.risk} />}
           <OwnFailover />
+          <SignerPanel />
           {isOfRunnel && <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />}
           {ownTower !== undefined && <Guests tower={ownTower} />}
         </div>

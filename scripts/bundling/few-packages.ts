@@ -1,0 +1,49 @@
+import { resolve } from 'node:path';
+import type { Plugin } from 'esbuild';
+
+const REFUSE = "const refuse = () => { throw new Error('the signer does not have this: see few-packages.ts'); };";
+
+/** Each pattern matches imports in the signer's bundle, and gives the module that takes their place. */
+const REPLACEMENTS: readonly (readonly [imports: RegExp, module: string])[] = [
+  // @scure/base and @noble/hashes, which the signer has anyway, do the work of these.
+  [/^bech32$/, "export { bech32, bech32m } from '@scure/base';"],
+  [
+    /^bs58check$/,
+    "import { createBase58check } from '@scure/base'; import { sha256 } from '@noble/hashes/sha2.js';" +
+      'export default createBase58check(sha256);',
+  ],
+  [/^@noble\/hashes\/(ripemd160|sha1)$/, "export { ripemd160, sha1 } from '@noble/hashes/legacy.js';"],
+  [/^@noble\/hashes\/sha256$/, "export { sha256 } from '@noble/hashes/sha2.js';"],
+  [
+    /^multiformats\/basics$/,
+    "import { hex } from '@scure/base'; export const bases = { base16: { prefix: '', " +
+      'encoder: { encode: (bytes) => `f${hex.encode(bytes)}` }, decoder: { decode: hex.decode } } };',
+  ],
+  // The signer reads no PSBT, selects no UTXOs for a payment, and compresses with the zlib of Node.js.
+  [/^\.\/psbt\.js$/, `${REFUSE} export { refuse as Psbt, refuse as toXOnly };`],
+  [/^coinselect$/, `${REFUSE} export default refuse;`],
+  [/^fflate\/browser$/, `${REFUSE} export { refuse as deflateSync, refuse as inflateSync };`],
+  // `runnel signer init` has checked the words, and the signer's database refuses any other seed.
+  [
+    /^@scure\/bip39/,
+    `${REFUSE} export const wordlist = [], validateMnemonic = () => true;` +
+      'export { refuse as entropyToMnemonic, refuse as mnemonicToSeedSync };',
+  ],
+  [
+    /^\.\/noble\.js$/,
+    'export const noble = new Proxy({}, { get() { ' +
+      "throw new Error('the signer needs libsecp256k1, natively or as WebAssembly'); } });",
+  ],
+];
+
+/** Keeps the process that holds a signer's seed to at most 15 packages. */
+export const fewPackages: Plugin = {
+  name: 'few-packages',
+  setup(bundler) {
+    for (const [place, [filter, contents]] of REPLACEMENTS.entries()) {
+      const namespace = `few-packages-${place}`;
+      bundler.onResolve({ filter }, () => ({ path: 'replacement', namespace }));
+      bundler.onLoad({ filter: /./, namespace }, () => ({ contents, resolveDir: resolve('.') }));
+    }
+  },
+};

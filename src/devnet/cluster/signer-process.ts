@@ -1,0 +1,132 @@
+/** Gives the first node of a cluster a validating signer, as `--signer` asks. */
+import { existsSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { formatSat } from '../../common/amounts.ts';
+import { PAIRING_FILE } from '../../daemon/data-files.ts';
+import { OWNER_FILE } from '../../daemon/signer/files.ts';
+import { ApiError } from '../../sdk/client/client.ts';
+import type { ChainProcess } from './chain-process.ts';
+import { nameOf } from './names.ts';
+import type { NodeProcess } from './node-process.ts';
+import type { ClusterOptions } from './options.ts';
+import { freePorts } from './ports.ts';
+import type { ManagedProcess, ProcessGroup } from './process.ts';
+import type { StateFolder } from './state.ts';
+import { waitUntil } from './wait.ts';
+
+export const SIGNED_NODE = nameOf(0);
+const NAME = `${SIGNED_NODE}-signer`;
+const POLICY = { daily_limit_sat: 100_000_000, daily_fee_limit_sat: 1_000_000, daily_channels: 100 };
+/** Nobody has the keys of this wallet, or of the thief's address. */
+const DESCRIPTOR =
+  'wpkh(tpubDDpKQB9Q6h3WJ86LyWRE8E2iEq1afhLkQ9WczYcJieVHzdWhnLKNhmWhNDgyUS9wvHnTvhjXez48DNurEurpiYn5jfxbigQNNiPomDqRXTu/0/*)';
+const THIEF = 'bcrt1qqurswpc8qurswpc8qurswpc8qurswpc8dxm0gk';
+const PATIENCE_MS = 60_000;
+
+/** Throws `RunnelError` if the other options rule a signer out. */
+export function assertSignerFits({ given }: ClusterOptions): void {
+  const other = ['standby', 'tower', 'from', 'file', 'graph', 'liquidity'].find((name) => given.has(name));
+  if (other !== undefined) throw new RunnelError('has_signer', `--signer does not work with --${other}: leave one out`);
+}
+
+export class SignerProcess {
+  readonly folder: string;
+  readonly address: string;
+  readonly #start: () => ManagedProcess;
+  #process: ManagedProcess | undefined;
+
+  private constructor(group: ProcessGroup, state: StateFolder, port: number | undefined) {
+    this.folder = state.dataDir(NAME);
+    this.address = `127.0.0.1:${port}`;
+    const args = ['--datadir', this.folder];
+    this.#start = () => group.start({ name: NAME, program: 'signer', args, logPath: state.logPath(NAME) });
+  }
+
+  /** Returns undefined unless a signer is wanted, or a kept cluster has one. The node must not run yet. */
+  static async start(group: ProcessGroup, state: StateFolder, chain: ChainProcess, isWanted: boolean) {
+    const isKept = existsSync(state.dataDir(NAME));
+    if (!isWanted && !isKept) return undefined;
+    const [nodeFolder, [port]] = [state.dataDir(SIGNED_NODE), await freePorts(1)];
+    if (!isKept && existsSync(nodeFolder))
+      throw new RunnelError('has_seed', `${SIGNED_NODE} of this cluster holds her own keys: leave --signer out`);
+    const { checkSignerSettings, readSignerSettings, SETTINGS_FILE, settingsText } =
+      await import('../../daemon/signer/settings.ts');
+    const signer = new SignerProcess(group, state, port);
+    const { folder, address: listen } = signer;
+    const place = { listen, rpcUrl: chain.url, rpcCookieFile: chain.cookieFile };
+    if (isKept) writeFileSync(join(folder, SETTINGS_FILE), settingsText({ ...readSignerSettings(folder), ...place }));
+    else {
+      const { makeSigner } = await import('../../daemon/signer/make-signer.ts');
+      const { generateMnemonic } = await import('../../bitcoin/keys/mnemonic.ts');
+      const settings = checkSignerSettings(
+        { network: 'regtest', descriptor: DESCRIPTOR, ...POLICY, ...place },
+        '.',
+        NAME,
+      );
+      makeSigner({
+        folder,
+        settings,
+        mnemonic: generateMnemonic((size) => crypto.getRandomValues(new Uint8Array(size))),
+      });
+      mkdirSync(nodeFolder, { recursive: true, mode: 0o700 });
+      copyFileSync(join(folder, PAIRING_FILE), join(nodeFolder, PAIRING_FILE));
+    }
+    await signer.restart();
+    return signer;
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid;
+  }
+
+  async kill(): Promise<void> {
+    await this.#process?.kill();
+  }
+
+  async restart(): Promise<void> {
+    await this.#process?.stop();
+    const ready = join(this.folder, OWNER_FILE);
+    rmSync(ready, { force: true });
+    const started = (this.#process = this.#start());
+    await waitUntil(`${NAME} is up`, PATIENCE_MS, () => {
+      started.assertRunning();
+      return existsSync(ready) ? undefined : 'it reads the chain';
+    });
+  }
+}
+
+/** Lets the node try to exceed its limit, and kills the signer. Returns what did not go as it should. */
+export async function checkSigner(
+  signer: SignerProcess,
+  { client, name }: NodeProcess,
+  say: (text: string) => void,
+): Promise<string[]> {
+  const problems: string[] = [];
+  const expectRefusal = async (what: string, cause: string, attempt: Promise<unknown>): Promise<void> => {
+    const outcome: unknown = await attempt.catch((error: unknown) => error);
+    if (outcome instanceof ApiError && outcome.message.includes(cause)) say(`${what}: ${outcome.message}`);
+    else problems.push(`${what}, and nothing refuses that because of ${cause}`);
+  };
+  const reaches = (state: RegExp): Promise<void> =>
+    waitUntil(`${name}'s link to her signer is ${state.source}`, PATIENCE_MS, async () =>
+      state.test((await client.getinfo()).signer?.state ?? '') ? undefined : 'it is not',
+    );
+  const { remainingSat = 0n } = (await client.getinfo()).signer ?? {};
+  const amountSat = remainingSat + 1n;
+  await expectRefusal(
+    `${name} sends ${formatSat(amountSat)} to a thief`,
+    'spending_limit',
+    client.withdraw({ address: THIEF, amountSat }),
+  );
+  const { channels } = await client.channels();
+  const pay = () => client.keysend({ nodeId: channels[0]?.nodeId ?? '', amountMsat: 1_000n });
+  await signer.kill();
+  await reaches(/unreachable|connecting/);
+  await expectRefusal(`${NAME} is killed, and ${name} pays`, 'unreachable', pay());
+  await signer.restart();
+  await reaches(/signing/);
+  const { status } = await pay();
+  say(`${NAME} is back, and ${name} pays again: ${status}`);
+  return status === 'succeeded' ? problems : [...problems, `${name} cannot pay after her signer's restart`];
+}
