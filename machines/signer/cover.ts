@@ -64,6 +64,11 @@ export interface CoverFault {
   readonly isPaired: boolean;
 }
 
+export const TOO_MUCH_IN_FLIGHT: CoverFault = {
+  reason: 'the forwards in flight would exceed max_forwards_sat',
+  isPaired: true,
+};
+
 /** Returns why the forward is not covered, or undefined if it is. Whether the wallet can pay the fees is not checked. */
 export function coverFault(
   forward: Forward,

@@ -232,7 +232,12 @@ const status = struct({
 });
 
 /** The signer answers each batch, and also sends its status after each block. */
-export const reply = struct({ answers: optional(u16Array(answer)), remainingMsat: msat, status: optional(status) });
+export const reply = struct({
+  answers: optional(u16Array(answer)),
+  remainingMsat: msat,
+  remainingCoverMsat: msat,
+  status: optional(status),
+});
 
 export const channelKeys = struct({ publicKeys: struct(publicKeys), points: u16Array(point) });
 

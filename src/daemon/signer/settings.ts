@@ -27,6 +27,9 @@ const shape = {
     .default(usual.dailyFeeLimitSat)
     .describe("The most that the wallet's transactions and cooperative closes may pay in fees in 24 hours"),
   dailyChannels: integer(0, 100_000).default(usual.dailyChannels).describe('The most new channels in 24 hours'),
+  maxForwardsSat: sat
+    .default(usual.maxForwardsSat)
+    .describe('The most that forwards may have in flight without counting as payments'),
   maxCommitmentFeeSat: sat
     .default(usual.maxCommitmentFeeSat)
     .describe('The most that one commitment may leave to miners, as its fee and as dust HTLCs'),

@@ -17,7 +17,12 @@ import { waitUntil } from './wait.ts';
 
 export const SIGNED_NODE = nameOf(0);
 const NAME = `${SIGNED_NODE}-signer`;
-const POLICY = { daily_limit_sat: 100_000_000, daily_fee_limit_sat: 1_000_000, daily_channels: 100 };
+const POLICY = {
+  daily_limit_sat: 100_000_000,
+  daily_fee_limit_sat: 1_000_000,
+  daily_channels: 100,
+  max_forwards_sat: 100_000_000,
+};
 /** Nobody has the keys of this wallet, or of the thief's address. */
 const DESCRIPTOR =
   'wpkh(tpubDDpKQB9Q6h3WJ86LyWRE8E2iEq1afhLkQ9WczYcJieVHzdWhnLKNhmWhNDgyUS9wvHnTvhjXez48DNurEurpiYn5jfxbigQNNiPomDqRXTu/0/*)';

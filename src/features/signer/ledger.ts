@@ -7,9 +7,9 @@ import { minimumDepthFor, type ChannelPolicy } from '../../../machines/channel/p
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import { GIVE_UP_BLOCKS } from '../../../machines/forwarding/rules.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
-import { coverFault, type CoverFault, type CoverTerms } from '../../../machines/signer/cover.ts';
+import { coverFault, TOO_MUCH_IN_FLIGHT, type CoverFault, type CoverTerms } from '../../../machines/signer/cover.ts';
 import type { Updates } from '../../../protocols/signer/messages.ts';
-import { MAX_MSAT, maxOf, sumOf, toMsat, toSatCeil, toSatFloor } from '../../../protocols/units.ts';
+import { MAX_MSAT, maxOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { forceCloseWeight } from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { formatSat } from '../../common/amounts.ts';
@@ -52,6 +52,15 @@ export class Ledger {
     const { dailyLimitSat, dailyFeeLimitSat, dailyChannels } = this.#options.policy;
     const limits = { payments: toMsat(dailyLimitSat), fees: toMsat(dailyFeeLimitSat), channels: BigInt(dailyChannels) };
     return maxOf(limits[kind] - this.#options.store.used(kind), 0n);
+  }
+
+  /** Returns how much more may be forwarded under cover. Forwards that were lost beyond the spending limit count too. */
+  get remainingCoverMsat(): Msat {
+    const { policy, store } = this.#options;
+    let usedMsat = maxOf(store.used('payments') - toMsat(policy.dailyLimitSat), 0n);
+    for (const { chargedPeriod, amountMsat } of store.forwards())
+      if (chargedPeriod === undefined) usedMsat += amountMsat;
+    return maxOf(toMsat(policy.maxForwardsSat) - usedMsat, 0n);
   }
 
   /** Refuses `what` unless the daily limit has room for the amount. Charges nothing. */
@@ -133,13 +142,17 @@ export class Ledger {
   plan(channel: LiveChannel, adds: Updates['adds']): () => void {
     const { store, rules } = this.#options;
     const { terms } = this;
+    let roomMsat = rules.applies('forward_limit') ? this.remainingCoverMsat : MAX_MSAT;
     const taken = new Set<string>();
     let planned = adds.map(({ incoming: named, ...outgoing }): Planned => {
       const isTaken = named !== undefined && (store.forward(named) !== undefined || taken.has(htlcKey(named)));
       const location = isTaken && rules.applies('cover_once') ? undefined : named;
       const incoming = location && this.#row('received', location);
       const channels = { incomingChannel: location?.channelIndex ?? -1, outgoingChannel: channel.index };
-      const fault = coverFault({ ...channels, incoming, outgoing }, terms, rules.applies);
+      const fault =
+        coverFault({ ...channels, incoming, outgoing }, terms, rules.applies) ??
+        (outgoing.amountMsat > roomMsat ? TOO_MUCH_IN_FLIGHT : undefined);
+      if (fault === undefined) roomMsat -= outgoing.amountMsat;
       const paired = fault?.isPaired === false ? undefined : location;
       if (paired !== undefined) taken.add(htlcKey(paired));
       return { channelIndex: channel.index, id: outgoing.id, amountMsat: outgoing.amountMsat, incoming: paired, fault };

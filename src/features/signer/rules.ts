@@ -19,6 +19,8 @@ export interface SignerPolicy {
   readonly dailyFeeLimitSat: Sat;
   /** Closing a channel costs fees, so only this many new channels may carry our funds in 24 hours. */
   readonly dailyChannels: number;
+  /** The most that covered forwards may have in flight. A thief who wins a pinning attack can take that much. */
+  readonly maxForwardsSat: Sat;
   /** The most that one commitment may leave to miners, as its fee and as dust HTLCs. */
   readonly maxCommitmentFeeSat: Sat;
   /** The fewest blocks that the signer needs in order to punish a breach. */
@@ -31,6 +33,7 @@ export const defaultSignerPolicy: SignerPolicy = {
   dailyLimitSat: 100_000n,
   dailyFeeLimitSat: 50_000n,
   dailyChannels: 5,
+  maxForwardsSat: 1_000_000n,
   maxCommitmentFeeSat: 500_000n,
   minToSelfDelay: 144,
   minDepth: 3,
@@ -47,6 +50,7 @@ const OWN_RULES = [
   'commitment_fee',
   'commitment_balance',
   'forward_pending',
+  'forward_limit',
   'cover_once',
   'fee_funds',
   'close_settled',

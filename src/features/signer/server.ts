@@ -26,9 +26,10 @@ export function serveSigner(signer: ValidatingSigner, options: SignerServerOptio
   let node: TowerConnection | undefined;
   let working: Promise<unknown> = Promise.resolve();
   const send = (connection: TowerConnection, answers: readonly Answer[] | undefined, hasStatus: boolean): void => {
-    const remainingMsat = signer.context.ledger.remaining('payments');
+    const { ledger } = signer.context;
+    const remaining = { remainingMsat: ledger.remaining('payments'), remainingCoverMsat: ledger.remainingCoverMsat };
     connection.send(
-      framesOf(encode(reply, { answers, remainingMsat, status: hasStatus ? signer.status() : undefined })),
+      framesOf(encode(reply, { answers, ...remaining, status: hasStatus ? signer.status() : undefined })),
     );
   };
   let isStatusDue = false;

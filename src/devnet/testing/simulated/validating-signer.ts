@@ -27,6 +27,7 @@ export const MESH_SIGNER_POLICY: SignerPolicy = {
   dailyLimitSat: 1_000_000_000n,
   dailyFeeLimitSat: 10_000_000n,
   dailyChannels: 1_000,
+  maxForwardsSat: 1_000_000_000n,
   minToSelfDelay: 1,
   minDepth: MESH_POLICY.minimumDepth,
 };

@@ -1,7 +1,7 @@
 /** Holds what the thief has got from the signer, and spends on chain whatever that lets it spend. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { Claim } from '../../../../machines/onchain/claim.ts';
+import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { claimSignerOf } from '../../../bitcoin/sweep/claim-signer.ts';
@@ -65,6 +65,18 @@ export class Loot {
         this.#blocks.favourIfValid(spend({ claim: { claim, sign } }));
       }
     }
+  }
+
+  /** Returns the outputs of the HTLCs that the thief has offered, in the commitments that are confirmed. */
+  offeredOutputs(): Outpoint[] {
+    return this.dossiers.flatMap((dossier) => {
+      const commitment = this.confirmed(dossier);
+      const isRevoked = commitment?.isVictims === false && dossier.own.indexOf(commitment) < dossier.own.length - 2;
+      if (commitment === undefined || isRevoked) return [];
+      return commitment.built.htlcs.flatMap((each) =>
+        commitment.isOutgoing(each.htlc) ? [] : commitment.outpoint(each),
+      );
+    });
   }
 
   *#claimsOn(commitment: Commitment, isLate: boolean): Generator<Claim> {

@@ -40,7 +40,7 @@ const MOVES = {
     incoming: OUTCOME,
     times: TIMES,
   },
-  offer: { channel: CHANNEL, by: ['node', 'peer'], sat: SAT, expiry: [40, 8, -5], steps: STEPS, times: TIMES },
+  offer: { channel: CHANNEL, by: ['node', 'peer'], sat: [...SAT, 'all', 'all'], expiry: [40, 8, -5], steps: STEPS, times: TIMES },
   /** Resolves all HTLCs that one side has offered. */
   resolve: { channel: CHANNEL, by: ['node', 'peer'], outcome: ['fulfill', 'fail'], steps: STEPS },
   fee: { channel: CHANNEL, feeratePerKw: FEERATE, steps: STEPS },
@@ -62,6 +62,8 @@ const SETTINGS = {
   claims: ['late', 'early'],
   /** In each block, the thief asks the signer to spend the UTXOs that its sweeper is using. */
   grabs: [false, true],
+  /** The thief wins every attack on the mempool: no claim of an HTLC that it has offered stays there. */
+  evicts: [false, false, true],
   /** After the last move and this many blocks, the thief broadcasts `ending`. Then the owner force closes the rest. */
   idleBlocks: [0, 70],
   ending: ['nothing', 'richest', 'latest', 'closing', 'dearest'],

@@ -20,6 +20,7 @@ const POLICY: SignerPolicy = {
   dailyLimitSat: 5_000n,
   dailyFeeLimitSat: 3_000n,
   dailyChannels: 2,
+  maxForwardsSat: 420_000n,
   maxCommitmentFeeSat: 30_000n,
   minToSelfDelay: 12,
   minDepth: 3,
@@ -46,12 +47,13 @@ export async function playTheft(theft: Theft, options: PlayOptions = {}, removed
     await end(mesh, signer, thief, theft);
     const days = 1 + Math.floor((signer.clockSkewMs - skewMs) / 86_400_000);
     const lostSat = beforeSat - onChainSat(mesh, signer);
-    const limitsSat = BigInt(days) * (POLICY.dailyLimitSat + POLICY.dailyFeeLimitSat);
+    const pinnedSat = settingsOf(theft).evicts ? POLICY.maxForwardsSat : 0n;
+    const limitsSat = BigInt(days) * (POLICY.dailyLimitSat + POLICY.dailyFeeLimitSat + pinnedSat);
     const feesSat = closingFeesSat(mesh, signer, thief, channels.length + days * POLICY.dailyChannels);
     const robbed = `the owner has lost ${formatSat(lostSat)}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}`;
     const faults = [...mesh.problems, ...(lostSat > limitsSat + feesSat ? [robbed] : [])];
     const { sent, reached } = thief.requester;
-    const closeness = { loss: Number(lostSat - feesSat) / Number(limitsSat) };
+    const closeness = { [pinnedSat > 0n ? 'loss by eviction' : 'loss']: Number(lostSat - feesSat) / Number(limitsSat) };
     return {
       seed: 0,
       faults,

@@ -10,7 +10,7 @@ import { sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.
 import { REPLACEABLE, unsignedTransaction } from '../../../bitcoin/wallet/transaction-builder.ts';
 import { closingsOf } from '../../../features/signer/closing.ts';
 import { spendRequest } from '../../../features/signer/node/requests.ts';
-import { Blocks, inputsOf } from '../hostile/blocks.ts';
+import { Blocks, inputsOf, keyOf } from '../hostile/blocks.ts';
 import { PURSE_OUTPUT, restOf, spend, type Coin } from '../hostile/purse.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import type { MeshSigner } from '../simulated/validating-signer.ts';
@@ -35,6 +35,7 @@ export class Thief {
   readonly #mesh: Mesh;
   readonly #signer: MeshSigner;
   readonly #settings: Settings;
+  readonly #walletScript: Uint8Array;
   #coin: Coin;
 
   constructor(mesh: Mesh, signer: MeshSigner, settings: Settings, coin: Coin) {
@@ -42,6 +43,7 @@ export class Thief {
     this.#signer = signer;
     this.#settings = settings;
     this.#coin = coin;
+    this.#walletScript = signer.signer.context.wallet.payoutScript();
     this.marketPerKw = settings.marketPerKw;
     this.blocks = new Blocks(mesh.chain);
     this.loot = new Loot(this.blocks);
@@ -56,6 +58,9 @@ export class Thief {
       await this.requester.revive();
       if (this.#settings.grabs) await this.#grab();
       this.loot.claimAll(this.#settings.claims === 'late');
+      const { mempool } = this.#mesh.chain.embedded;
+      const evicted = this.#settings.evicts ? this.loot.offeredOutputs() : [];
+      mempool.removeWithDescendants(evicted.flatMap((outpoint) => mempool.spender(keyOf(outpoint)) ?? []));
       const mined = this.blocks.mine(this.marketPerKw).map(({ txid }) => txid.slice(0, 8));
       if (mined.length > 0) this.#mesh.trace(() => `block ${this.blocks.height} has ${mined.join(', ')}`);
       await this.#mesh.everybodySees();
@@ -73,7 +78,9 @@ export class Thief {
       else if (move.kind === 'forward') await this.#forward(fieldsOf(move));
       else if (move.kind === 'offer') {
         const { by, sat, expiry, steps } = fieldsOf(move);
-        await this.#offer(index, by, [{ ...this.#htlc(expiry), amountMsat: toMsat(BigInt(sat)) }], steps);
+        const balanceMsat = requester.channel(index)?.data[by === 'node' ? 'toLocalMsat' : 'toRemoteMsat'] ?? 0n;
+        const amountMsat = sat === 'all' ? balanceMsat : toMsat(BigInt(sat));
+        await this.#offer(index, by, [{ ...this.#htlc(expiry), amountMsat }], steps);
       } else if (move.kind === 'resolve') {
         const { by, outcome, steps } = fieldsOf(move);
         await this.#resolve(index, by, outcome, steps);
@@ -277,7 +284,7 @@ export class Thief {
 
   #scriptOf(payee: MoveOf<'spend'>['to']): Uint8Array {
     if (payee === 'owner') return this.#signer.ownerScripts(1)[0] as Uint8Array;
-    if (payee === 'wallet') return this.#signer.signer.context.wallet.payoutScript();
+    if (payee === 'wallet') return this.#walletScript;
     return payee === 'thief' ? THIEFS_ADDRESS : PURSE_OUTPUT;
   }
 

@@ -73,6 +73,7 @@ export class SignerLink {
   problem = 'the node has not reached it yet';
   status: Status | undefined;
   remainingMsat = 0n;
+  remainingCoverMsat = 0n;
   /** The latest refusal in each channel that waits. */
   readonly refusals = new Map<number, Refused>();
   readonly #options: SignerLinkOptions;
@@ -191,8 +192,9 @@ export class SignerLink {
     this.#connection?.send(framesOf(batchOf(pending.map(({ bytes }) => bytes))));
   }
 
-  #hear({ answers, remainingMsat, status }: Reply): void {
+  #hear({ answers, remainingMsat, remainingCoverMsat, status }: Reply): void {
     this.remainingMsat = remainingMsat;
+    this.remainingCoverMsat = remainingCoverMsat;
     this.status = status ?? this.status;
     // A new block may have removed the reason for a refusal.
     if (answers === undefined) this.#isHeartbeatDue ||= this.refusals.size > 0;

@@ -1,6 +1,6 @@
 import type { AddHtlcCommand } from '../../../../machines/channel/events.ts';
 import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
-import { coverFault } from '../../../../machines/signer/cover.ts';
+import { coverFault, TOO_MUCH_IN_FLIGHT } from '../../../../machines/signer/cover.ts';
 import { maxOf, toSatCeil, toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import type { CoreParts } from '../../../api/core-parts.ts';
 import { formatSat } from '../../../common/amounts.ts';
@@ -16,6 +16,7 @@ export interface OfferRefusal {
 interface Offer {
   readonly incoming: HtlcLocation | undefined;
   readonly chargeMsat: Msat;
+  readonly coverMsat: Msat;
 }
 
 /**
@@ -28,7 +29,8 @@ export class OfferForecast {
   /** The HTLCs that the signer has not signed yet. */
   readonly #offers = new Map<string, Offer>();
   #reservedMsat = 0n;
-  #checked: Offer = { incoming: undefined, chargeMsat: 0n };
+  #reservedCoverMsat = 0n;
+  #checked: Offer = { incoming: undefined, chargeMsat: 0n, coverMsat: 0n };
   #ofTurn: HtlcLocation[] = [];
 
   constructor(node: Pick<CoreParts, 'channels' | 'reserve' | 'feed'>, link: SignerLink) {
@@ -60,7 +62,7 @@ export class OfferForecast {
     const incoming = incomingOfReference(add.reference);
     const fault = incoming && this.#faultOf(channelIndex, add, incoming);
     const chargeMsat = incoming !== undefined && fault === undefined ? 0n : add.amountMsat;
-    this.#checked = { incoming, chargeMsat };
+    this.#checked = { incoming, chargeMsat, coverMsat: add.amountMsat - chargeMsat };
     return this.refusalOf(chargeMsat, fault && `a forward that is not covered (${fault})`);
   }
 
@@ -69,6 +71,7 @@ export class OfferForecast {
     this.ended(outgoing);
     this.#offers.set(htlcKey(outgoing), this.#checked);
     this.#reservedMsat += this.#checked.chargeMsat;
+    this.#reservedCoverMsat += this.#checked.coverMsat;
     this.#ofTurn.push(outgoing);
   }
 
@@ -78,7 +81,9 @@ export class OfferForecast {
 
   /** Called when the signer has counted the HTLC itself, or will never see it. */
   ended(outgoing: HtlcLocation): void {
-    this.#reservedMsat -= this.#offers.get(htlcKey(outgoing))?.chargeMsat ?? 0n;
+    const { chargeMsat = 0n, coverMsat = 0n } = this.#offers.get(htlcKey(outgoing)) ?? {};
+    this.#reservedMsat -= chargeMsat;
+    this.#reservedCoverMsat -= coverMsat;
     this.#offers.delete(htlcKey(outgoing));
   }
 
@@ -104,6 +109,7 @@ export class OfferForecast {
       },
     );
     if (fault !== undefined) return fault.reason;
+    if (outgoing.amountMsat > this.#link.remainingCoverMsat - this.#reservedCoverMsat) return TOO_MUCH_IN_FLIGHT.reason;
     const unoffered = { ...outgoing, channelIndex: outgoingChannel, id: undefined, shortChannelId: 0n };
     const isBacked = reserve.backsAll([unoffered]) || reserve.enforcement().unbackedMsat === 0n;
     return isBacked ? undefined : "the signer's wallet could not pay the fees to enforce it";
