@@ -42,8 +42,9 @@ export type ExternalChannelEvent =
   | OpenCommand
   /** The first event of a channel that was rebuilt from a static backup after data loss. */
   | { readonly type: 'recover' }
-  /** We have lost data: one of our own watchtowers knows a later channel state than our database does. */
-  | { readonly type: 'outdated' }
+  /** We have lost data: one of our own watchtowers knows a later channel state than our database does, or we and our
+   * validating signer disagree. */
+  | { readonly type: 'outdated'; readonly isBySigner?: true | undefined }
   | {
       readonly type: 'fundingReady';
       readonly transaction: Uint8Array;

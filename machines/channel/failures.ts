@@ -31,6 +31,8 @@ export const isForgotten = (data: ChannelData): boolean =>
 
 export function failureOf(event: ChannelEvent): ChannelFailure {
   if (event.type === 'fail' || event.type === 'fallBehind') return event.failure;
+  if (event.type === 'outdated' && event.isBySigner)
+    return { code: 'fallen_behind', reason: 'this node or its signer has lost state', by: 'local' };
   if (event.type === 'outdated')
     return { code: 'fallen_behind', reason: 'this node has lost state: its tower knows a later one', by: 'local' };
   if (event.type === 'error' || event.type === 'tx_abort')

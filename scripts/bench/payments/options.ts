@@ -37,12 +37,18 @@ export async function readOptions(args: string[]): Promise<Options> {
   }
   const beside = values.beside?.split(',');
   for (const name of beside ?? []) if (!BESIDE.includes(name)) refuseArgument(`some of ${BESIDE.join(', ')}`, name);
-  const built = async (checkout: string, title: string): Promise<Contender> =>
-    (await runnelIn(checkout, title)) ?? refuseArgument('a checkout of Runnel that has been built', checkout);
+  const built = async (...args: Parameters<typeof runnelIn>): Promise<Contender> =>
+    (await runnelIn(...args)) ?? refuseArgument('a checkout of Runnel that has been built', args[0]);
   const baseline = values.baseline === undefined ? [] : [await built(values.baseline, 'baseline')];
+  const signed = values.signer
+    ? [
+        await built(OWN_CHECKOUT, 'one signer', ({ name }) => name.endsWith('-1')),
+        await built(OWN_CHECKOUT, 'all signers', () => true),
+      ]
+    : [];
   const field = {
     own: await built(OWN_CHECKOUT, 'Runnel'),
-    others: [...baseline, ...chooseOthers(beside)],
+    others: [...baseline, ...signed, ...chooseOthers(beside)],
     hasLdk: beside?.includes('ldk') ?? false,
   };
   const stored = STORED_ROWS.filter((name) => positionals.includes(name));
@@ -52,10 +58,14 @@ export async function readOptions(args: string[]): Promise<Options> {
 function parse(args: string[]) {
   const text = { type: 'string' } as const;
   try {
-    const options = { baseline: text, beside: text, plot: text, quick: { type: 'boolean' } } as const;
+    const flag = { type: 'boolean' } as const;
+    const options = { baseline: text, beside: text, plot: text, quick: flag, signer: flag };
     return parseArgs({ args, options, allowPositionals: true });
   } catch {
-    return refuseArgument('rows, --baseline <checkout>, --beside <list>, --plot <file> or --quick', args.join(' '));
+    return refuseArgument(
+      'rows, --baseline <checkout>, --beside <list>, --plot <file>, --signer or --quick',
+      args.join(' '),
+    );
   }
 }
 

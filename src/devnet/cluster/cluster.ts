@@ -20,7 +20,7 @@ import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
 import { writeScript } from './script.ts';
-import { SIGNED_NODE, SignerProcess } from './signer-process.ts';
+import { SIGNED_NODE, startClusterSigner, type SignerProcess } from './signer-process.ts';
 import type { Settings, StateFolder } from './state.ts';
 import { TOWER_NAME, TowerProcess } from './tower-process.ts';
 import { forEachLimited } from './wait.ts';
@@ -110,7 +110,7 @@ export async function startCluster({
   // lnd and eclair also wait for a chain whose last block is old, so at least one is mined.
   if (isMixed) await chain.mine(Math.max(1, FIRST_USABLE_HEIGHT - (await chain.height())));
   onStarted?.('chain');
-  const signer = await SignerProcess.start(group, state, chain, hasSigner);
+  const signer = await startClusterSigner(group, state, chain, hasSigner);
   if (signer !== undefined) onStarted?.(`${SIGNED_NODE}'s signer`);
   const optionsOf = (name: string, apiPort = 0) => ({
     name,

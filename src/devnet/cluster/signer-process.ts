@@ -1,10 +1,13 @@
 /** Gives the first node of a cluster a validating signer, as `--signer` asks. */
+import { randomBytes } from 'node:crypto';
 import { existsSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
+import { generateMnemonic } from '../../bitcoin/keys/mnemonic.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { PAIRING_FILE } from '../../daemon/data-files.ts';
 import { OWNER_FILE } from '../../daemon/signer/files.ts';
+import { checkSignerSettings, readSignerSettings, SETTINGS_FILE, settingsText } from '../../daemon/signer/settings.ts';
 import { ApiError } from '../../sdk/client/client.ts';
 import type { ChainProcess } from './chain-process.ts';
 import { nameOf } from './names.ts';
@@ -35,45 +38,49 @@ export function assertSignerFits({ given }: ClusterOptions): void {
   if (other !== undefined) throw new RunnelError('has_signer', `--signer does not work with --${other}: leave one out`);
 }
 
+/** Starts the signer of the first node, which must not run yet, if one is wanted or a kept cluster has one. */
+export async function startClusterSigner(
+  group: ProcessGroup,
+  state: StateFolder,
+  chain: ChainProcess,
+  isWanted: boolean,
+): Promise<SignerProcess | undefined> {
+  const [folder, nodeFolder] = [state.dataDir(NAME), state.dataDir(SIGNED_NODE)];
+  if (!existsSync(folder) && !isWanted) return undefined;
+  if (!existsSync(folder) && existsSync(nodeFolder))
+    throw new RunnelError('has_seed', `${SIGNED_NODE} of this cluster holds her own keys: leave --signer out`);
+  return SignerProcess.start(group, chain, { name: NAME, folder, nodeFolder, logPath: state.logPath(NAME) });
+}
+
+type Place = Readonly<Record<'name' | 'folder' | 'nodeFolder' | 'logPath', string>>;
+
 export class SignerProcess {
   readonly folder: string;
   readonly address: string;
   readonly #start: () => ManagedProcess;
   #process: ManagedProcess | undefined;
 
-  private constructor(group: ProcessGroup, state: StateFolder, port: number | undefined) {
-    this.folder = state.dataDir(NAME);
+  private constructor(group: ProcessGroup, { name, folder, logPath }: Place, port: number | undefined) {
+    this.folder = folder;
     this.address = `127.0.0.1:${port}`;
-    const args = ['--datadir', this.folder];
-    this.#start = () => group.start({ name: NAME, program: 'signer', args, logPath: state.logPath(NAME) });
+    this.#start = () => group.start({ name, program: 'signer', args: ['--datadir', folder], logPath });
   }
 
-  /** Returns undefined unless a signer is wanted, or a kept cluster has one. The node must not run yet. */
-  static async start(group: ProcessGroup, state: StateFolder, chain: ChainProcess, isWanted: boolean) {
-    const isKept = existsSync(state.dataDir(NAME));
-    if (!isWanted && !isKept) return undefined;
-    const [nodeFolder, [port]] = [state.dataDir(SIGNED_NODE), await freePorts(1)];
-    if (!isKept && existsSync(nodeFolder))
-      throw new RunnelError('has_seed', `${SIGNED_NODE} of this cluster holds her own keys: leave --signer out`);
-    const { checkSignerSettings, readSignerSettings, SETTINGS_FILE, settingsText } =
-      await import('../../daemon/signer/settings.ts');
-    const signer = new SignerProcess(group, state, port);
-    const { folder, address: listen } = signer;
-    const place = { listen, rpcUrl: chain.url, rpcCookieFile: chain.cookieFile };
-    if (isKept) writeFileSync(join(folder, SETTINGS_FILE), settingsText({ ...readSignerSettings(folder), ...place }));
+  /** Makes a new signer and pairs the node's folder with it, unless the signer's folder exists. */
+  static async start(group: ProcessGroup, chain: ChainProcess, place: Place): Promise<SignerProcess> {
+    const signer = new SignerProcess(group, place, (await freePorts(1))[0]);
+    const { folder, nodeFolder } = place;
+    const ofRun = { listen: signer.address, rpcUrl: chain.url, rpcCookieFile: chain.cookieFile };
+    if (existsSync(folder))
+      writeFileSync(join(folder, SETTINGS_FILE), settingsText({ ...readSignerSettings(folder), ...ofRun }));
     else {
       const { makeSigner } = await import('../../daemon/signer/make-signer.ts');
-      const { generateMnemonic } = await import('../../bitcoin/keys/mnemonic.ts');
       const settings = checkSignerSettings(
-        { network: 'regtest', descriptor: DESCRIPTOR, ...POLICY, ...place },
+        { network: 'regtest', descriptor: DESCRIPTOR, ...POLICY, ...ofRun },
         '.',
         NAME,
       );
-      makeSigner({
-        folder,
-        settings,
-        mnemonic: generateMnemonic((size) => crypto.getRandomValues(new Uint8Array(size))),
-      });
+      makeSigner({ folder, settings, mnemonic: generateMnemonic((size) => new Uint8Array(randomBytes(size))) });
       mkdirSync(nodeFolder, { recursive: true, mode: 0o700 });
       copyFileSync(join(folder, PAIRING_FILE), join(nodeFolder, PAIRING_FILE));
     }
@@ -94,7 +101,7 @@ export class SignerProcess {
     const ready = join(this.folder, OWNER_FILE);
     rmSync(ready, { force: true });
     const started = (this.#process = this.#start());
-    await waitUntil(`${NAME} is up`, PATIENCE_MS, () => {
+    await waitUntil(`${started.name} is up`, PATIENCE_MS, () => {
       started.assertRunning();
       return existsSync(ready) ? undefined : 'it reads the chain';
     });

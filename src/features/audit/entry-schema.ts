@@ -93,7 +93,7 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   spliceDepth: event('spliceDepth', { txid: bytes(32), depth: count, blockHeight: count, transactionIndex: count }),
   spliceFound: event('spliceFound', { ...foundSpliceFields, depth: count }),
   outputRuledOut: event('outputRuledOut', { txid: bytes(32), outputIndex: count }),
-  outdated: event('outdated', {}),
+  outdated: event('outdated', { isBySigner: z.literal(true).optional() }),
   forceClose: event('forceClose', {}),
   turnEnded: event('turnEnded', {}),
 };

@@ -19,6 +19,7 @@ export interface Seat {
   /** Each peer may have so many HTLCs in a channel with the node. */
   readonly maxHtlcs: number;
   readonly environment: Readonly<Record<string, string>>;
+  readonly signerAddress?: string | undefined;
 }
 
 export interface Member extends LineNode, Pick<Driver, 'newAddress' | 'onchain' | 'connect' | 'open' | 'graph'> {

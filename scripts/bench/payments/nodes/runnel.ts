@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { freePorts } from '../../../../src/devnet/cluster/ports.ts';
+import { SignerProcess } from '../../../../src/devnet/cluster/signer-process.ts';
 import { waitUntil } from '../../../../src/devnet/cluster/wait.ts';
 import { isUsable } from '../../../../src/devnet/topology/site.ts';
 import type * as ClientModule from '../../../../src/sdk/client/client.ts';
@@ -18,8 +19,12 @@ const manifest = z.object({
   exports: z.object({ './client': z.object({ default: z.string() }) }),
 });
 
-/** Resolves with undefined unless the folder is a checkout that has been built. */
-export async function runnelIn(checkout: string, title: string): Promise<Contender | undefined> {
+/** Resolves with undefined unless the folder is a checkout that has been built. `hasSigner` chooses among its nodes. */
+export async function runnelIn(
+  checkout: string,
+  title: string,
+  hasSigner?: (seat: Seat) => boolean,
+): Promise<Contender | undefined> {
   const path = join(checkout, 'package.json');
   const files = existsSync(path) ? manifest.safeParse(JSON.parse(readFileSync(path, 'utf8'))).data : undefined;
   if (files === undefined) return undefined;
@@ -31,7 +36,12 @@ export async function runnelIn(checkout: string, title: string): Promise<Contend
     title,
     isRunnel: true,
     isJitCompiled: true,
-    start: async (seat) => start(program, library, seat, (await freePorts(1))[0] ?? 0),
+    async start(seat) {
+      const { name, dataDir, logPath, group, chain } = seat;
+      const place = { name: `${name}-signer`, folder: `${dataDir}-signer`, nodeFolder: dataDir, logPath };
+      const signer = hasSigner?.(seat) === true ? await SignerProcess.start(group, chain, place) : undefined;
+      return start(program, library, { ...seat, signerAddress: signer?.address }, (await freePorts(1))[0] ?? 0);
+    },
   };
 }
 
@@ -65,6 +75,7 @@ async function start(program: string, library: typeof ClientModule, seat: Seat, 
     'chain-rpc-url': chain.url,
     'chain-rpc-cookie-file': chain.cookieFile,
     'channel-max-accepted-htlcs': maxHtlcs,
+    ...(seat.signerAddress && { 'signer-address': seat.signerAddress }),
   };
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
   const guard = runAt(seat, [process.execPath, program, ...args]);

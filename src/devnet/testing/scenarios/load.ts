@@ -11,8 +11,6 @@ import { isMap } from '../../topology/fields.ts';
 import { readTopology } from '../../topology/file.ts';
 import { scenarioOfSequence } from '../hostile/scenario.ts';
 import { sequenceSchema } from '../hostile/sequence.ts';
-import { theftSchema } from '../thief/moves.ts';
-import { thiefScenario } from '../thief/scenario.ts';
 import { scenarioSchema } from './plan.ts';
 import type { Scenario } from './scenario.ts';
 import { shippedScenarios } from './shipped.ts';
@@ -30,10 +28,9 @@ export function scenarioOf(input: unknown, name = 'the scenario'): Scenario {
   );
 }
 
-/** A file with `moves` is one sequence of the hostile world, or of the thief's. */
+/** A file with `moves` is one sequence of the hostile world. */
 async function readScenario(path: string): Promise<Scenario> {
   const data = await readDataFile(path, z.unknown());
-  if (isMap(data) && data['world'] === 'thief') return scenarioOf(thiefScenario(await readDataFile(path, theftSchema)));
   if (isMap(data) && 'moves' in data) return scenarioOf(scenarioOfSequence(await readDataFile(path, sequenceSchema)));
   const complete = await withTopology(data, path);
   return readDataFile(

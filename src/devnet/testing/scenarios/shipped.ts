@@ -1,7 +1,6 @@
 /** These scenarios come with the package, and run by their names. */
 import { hostileScenarios } from '../hostile/scenario.ts';
 import { jammingScenarios } from '../jamming/scenarios.ts';
-import { thiefScenario } from '../thief/scenario.ts';
 import type { ScenarioInput } from './scenario.ts';
 
 /** Channels open after one block, and forced closes end soon. */
@@ -200,7 +199,6 @@ export const shippedScenarios: Readonly<Record<string, ScenarioInput>> = {
   ...withSigners('crashes', 'alice', 'bob'),
   ...withSigners('openings', 'alice', 'bob'),
   ...withSigners('closes', 'bob', 'carol'),
-  'signer-thief': thiefScenario(),
   ...hostileScenarios,
   ...jammingScenarios,
 };

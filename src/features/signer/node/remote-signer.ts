@@ -195,7 +195,7 @@ export class LinkedSigner implements RemoteSigner {
           `the ${loser} has lost the latest state of channel ${nameOf(channel)}: asking the peer to close it`,
         );
         this.#link.dropChannel(channelIndex);
-        dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'outdated' } });
+        dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'outdated', isBySigner: true } });
       }
     }
     const { nextIndex = 0, unreadyChannels = [] } = this.#link.status ?? {};

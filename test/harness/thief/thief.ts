@@ -1,19 +1,19 @@
 /** Turns the thief's moves into requests for the signer, and into blocks. */
 import type { Transaction } from 'bitcoinjs-lib';
-import { closingSighash } from '../../../../machines/commitment/closing-transaction.ts';
-import { fundingOutput } from '../../../../machines/commitment/funding.ts';
-import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
-import { sha256 } from '../../../../protocols/crypto/hash.ts';
-import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { ChannelTerms, RequestOf, Updates } from '../../../../protocols/signer/messages.ts';
-import { sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
-import { REPLACEABLE, unsignedTransaction } from '../../../bitcoin/wallet/transaction-builder.ts';
-import { closingsOf } from '../../../features/signer/closing.ts';
-import { spendRequest } from '../../../features/signer/node/requests.ts';
-import { Blocks, inputsOf, keyOf } from '../hostile/blocks.ts';
-import { PURSE_OUTPUT, restOf, spend, type Coin } from '../hostile/purse.ts';
-import type { Mesh } from '../simulated/mesh.ts';
-import type { MeshSigner } from '../simulated/validating-signer.ts';
+import { closingSighash } from '../../../machines/commitment/closing-transaction.ts';
+import { fundingOutput } from '../../../machines/commitment/funding.ts';
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import type { ChannelTerms, RequestOf, Updates } from '../../../protocols/signer/messages.ts';
+import { sumOf, toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
+import { REPLACEABLE, unsignedTransaction } from '../../../src/bitcoin/wallet/transaction-builder.ts';
+import { Blocks, inputsOf, keyOf } from '../../../src/devnet/testing/hostile/blocks.ts';
+import { PURSE_OUTPUT, restOf, spend, type Coin } from '../../../src/devnet/testing/hostile/purse.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
+import { closingsOf } from '../../../src/features/signer/closing.ts';
+import { spendRequest } from '../../../src/features/signer/node/requests.ts';
 import { Loot, THIEF } from './loot.ts';
 import { fieldsOf, type Move, type MoveOf, type Settings } from './moves.ts';
 import { NO_UPDATES, orNothing, Requester } from './requester.ts';
@@ -29,8 +29,6 @@ export class Thief {
   readonly blocks: Blocks;
   readonly loot: Loot;
   readonly requester: Requester;
-  /** The ids of the wallet's transactions that the thief has asked for. */
-  readonly spends = new Set<string>();
   marketPerKw: number;
   readonly #mesh: Mesh;
   readonly #signer: MeshSigner;
@@ -62,7 +60,8 @@ export class Thief {
       const evicted = this.#settings.evicts ? this.loot.offeredOutputs() : [];
       mempool.removeWithDescendants(evicted.flatMap((outpoint) => mempool.spender(keyOf(outpoint)) ?? []));
       const mined = this.blocks.mine(this.marketPerKw).map(({ txid }) => txid.slice(0, 8));
-      if (mined.length > 0) this.#mesh.trace(() => `block ${this.blocks.height} has ${mined.join(', ')}`);
+      const line = `block ${this.blocks.height} has ${mined.join(', ')}`;
+      if (mined.length > 0) this.#mesh.trace(() => line);
       await this.#mesh.everybodySees();
     }
     await this.requester.revive();
@@ -246,9 +245,9 @@ export class Thief {
 
   /** Asks to move each UTXO to the owner's descriptor that one of the sweeper's transactions is waiting to spend. */
   async #grab(): Promise<void> {
-    const { wallet } = this.#signer.signer.context;
+    const { wallet, store } = this.#signer.signer.context;
     const used = this.blocks.mempool
-      .filter((each) => !this.spends.has(each.getId()))
+      .filter((each) => !store.hasSpend(each.getId()))
       .flatMap(inputsOf)
       .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }))
       .map((input) => ({ ...input, amountSat: wallet.utxoSat(input) }))
@@ -270,16 +269,12 @@ export class Thief {
   }
 
   async #askToSpend(transaction: Transaction): Promise<void> {
-    const known = new Set(this.#signer.broadcasts);
     await this.requester.ask(spendRequest(transaction));
     await this.#mesh.runFor(20);
     await this.requester.revive();
     // A request may have been tampered with, so the thief looks for what the signer has signed.
-    for (const each of this.blocks.mempool) {
-      if (known.has(each.getId()) || !this.#signer.signer.context.store.hasSpend(each.getId())) continue;
-      this.spends.add(each.getId());
-      this.blocks.favourIfValid(each);
-    }
+    const { store } = this.#signer.signer.context;
+    for (const each of this.blocks.mempool) if (store.hasSpend(each.getId())) this.blocks.favourIfValid(each);
   }
 
   #scriptOf(payee: MoveOf<'spend'>['to']): Uint8Array {

@@ -3,24 +3,24 @@
  * state, which follows from its own requests anyway, to sign what the signer expects.
  */
 import { Transaction } from 'bitcoinjs-lib';
-import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';
-import type { CommitmentRequest } from '../../../../machines/channel/commitments/requests.ts';
-import { isAwaitingRevocation, negotiated } from '../../../../machines/channel/context.ts';
-import type { CommitmentSignatures, NegotiatedChannel } from '../../../../machines/channel/data.ts';
-import { channelTypeOf } from '../../../../machines/channel/opening/channel-type.ts';
-import { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
-import { RunnelError } from '../../../../protocols/errors.ts';
-import { batch, type Answer, type ChannelTerms } from '../../../../protocols/signer/messages.ts';
-import type { Request, Updates } from '../../../../protocols/signer/messages.ts';
-import { toMsat } from '../../../../protocols/units.ts';
-import { decode, encode } from '../../../../protocols/wire/codec.ts';
-import { decodeMessage } from '../../../../protocols/wire/messages.ts';
-import { wireMessage } from '../../../lightning/channels/channel-wire.ts';
-import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import { Commitment } from '../hostile/commitment.ts';
-import { Seeded } from '../seeded.ts';
-import type { Mesh } from '../simulated/mesh.ts';
-import type { MeshSigner } from '../simulated/validating-signer.ts';
+import { localCommitment, remoteCommitment } from '../../../machines/channel/commitments/requests.ts';
+import type { CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
+import { isAwaitingRevocation, negotiated } from '../../../machines/channel/context.ts';
+import type { CommitmentSignatures, NegotiatedChannel } from '../../../machines/channel/data.ts';
+import { channelTypeOf } from '../../../machines/channel/opening/channel-type.ts';
+import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
+import { batch, type Answer, type ChannelTerms } from '../../../protocols/signer/messages.ts';
+import type { Request, Updates } from '../../../protocols/signer/messages.ts';
+import { toMsat } from '../../../protocols/units.ts';
+import { decode, encode } from '../../../protocols/wire/codec.ts';
+import { decodeMessage } from '../../../protocols/wire/messages.ts';
+import { Commitment } from '../../../src/devnet/testing/hostile/commitment.ts';
+import { Seeded } from '../../../src/devnet/testing/seeded.ts';
+import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import type { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
+import { wireMessage } from '../../../src/lightning/channels/channel-wire.ts';
+import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { THIEF, type Loot } from './loot.ts';
 
 export const NO_UPDATES: Updates = { removals: [], feeratePerKw: undefined, adds: [] };

@@ -1,14 +1,14 @@
 /** Holds what the thief has got from the signer, and spends on chain whatever that lets it spend. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
-import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
-import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import { claimSignerOf } from '../../../bitcoin/sweep/claim-signer.ts';
-import type { Blocks } from '../hostile/blocks.ts';
-import { chosen, type Commitment } from '../hostile/commitment.ts';
-import { spend } from '../hostile/purse.ts';
-import { signerOf } from '../simulated/signers.ts';
+import type { Claim, Outpoint } from '../../../machines/onchain/claim.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { claimSignerOf } from '../../../src/bitcoin/sweep/claim-signer.ts';
+import type { Blocks } from '../../../src/devnet/testing/hostile/blocks.ts';
+import { chosen, type Commitment } from '../../../src/devnet/testing/hostile/commitment.ts';
+import { spend } from '../../../src/devnet/testing/hostile/purse.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import type { MoveOf } from './moves.ts';
 
 export const THIEF = signerOf('thief');

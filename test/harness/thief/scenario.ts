@@ -1,17 +1,18 @@
 /** Plays a theft, and judges it by the chain alone: what the owner has in the end, and what the promise lets it lose. */
-import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
-import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
-import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import { minOf, sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import { formatSat } from '../../../common/amounts.ts';
-import type { Rule, SignerPolicy } from '../../../features/signer/rules.ts';
-import { inputsOf } from '../hostile/blocks.ts';
-import { PURSE_OUTPUT } from '../hostile/purse.ts';
-import type { Outcome, PlayOptions } from '../scenarios/play.ts';
-import type { ScenarioInput, World } from '../scenarios/scenario.ts';
-import { Mesh } from '../simulated/mesh.ts';
-import { signerOf } from '../simulated/signers.ts';
-import { MeshSigner } from '../simulated/validating-signer.ts';
+import { readFileSync } from 'node:fs';
+import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
+import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../../src/common/amounts.ts';
+import { inputsOf } from '../../../src/devnet/testing/hostile/blocks.ts';
+import { PURSE_OUTPUT } from '../../../src/devnet/testing/hostile/purse.ts';
+import type { Outcome, PlayOptions } from '../../../src/devnet/testing/scenarios/play.ts';
+import type { ScenarioInput, World } from '../../../src/devnet/testing/scenarios/scenario.ts';
+import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
+import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
+import type { Rule, SignerPolicy } from '../../../src/features/signer/rules.ts';
 import { fieldsOf, settingsOf, theftOf, theftSchema, variationOf, type Theft } from './moves.ts';
 import { Thief } from './thief.ts';
 
@@ -141,8 +142,8 @@ function onChainSat(mesh: Mesh, signer: MeshSigner): Sat {
  * Sums the documented fees of force closes, for as many channels as the policy admits: the commitment's fee and anchors
  * if the node opened the channel, a balance that is dust, and what the sweeper has paid.
  */
-function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks, spends }: Thief, numChannels: number): Sat {
-  const { store } = signer.signer.context;
+function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief, numChannels: number): Sat {
+  const { store, wallet } = signer.signer.context;
   const admitted = loot.dossiers.filter(({ index }) => store.channel(index)?.isAdmitted).slice(0, numChannels);
   const closes = admitted.flatMap((dossier) => loot.confirmed(dossier) ?? []);
   const family = new Set(closes.map(({ built }) => displayTxid(built.txid)));
@@ -154,8 +155,11 @@ function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks, spends }
     ),
   );
   for (const { txid, transaction } of blocks.mined) {
-    if (spends.has(txid) || !inputsOf(transaction).some((input) => family.has(displayTxid(input.txid)))) continue;
-    family.add(txid);
+    // The sweeper may split a UTXO of the wallet to pay for several closes.
+    const isSplit = closes.length > 0 && mesh.chain.spentBy(transaction).every(({ script }) => wallet.owns(script));
+    const isChild = inputsOf(transaction).some((input) => family.has(displayTxid(input.txid)));
+    if (store.hasSpend(txid) || !(isSplit || isChild)) continue;
+    if (!isSplit) family.add(txid);
     if (signer.broadcasts.has(txid)) feesSat += mesh.chain.feeSat(transaction);
   }
   return feesSat;
@@ -186,3 +190,6 @@ export function thiefScenario(only?: Theft): ScenarioInput {
     world: world as World,
   };
 }
+
+const saved = process.env.RUNNEL_THEFT;
+export default thiefScenario(saved ? theftSchema.parse(JSON.parse(readFileSync(saved, 'utf8'))) : undefined);

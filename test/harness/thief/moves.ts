@@ -1,6 +1,6 @@
 /** Defines what a thief does who controls a node with a validating signer, and who is also all of the node's peers. */
 import { z } from 'zod';
-import { Seeded, weighted } from '../seeded.ts';
+import { Seeded, weighted } from '../../../src/devnet/testing/seeded.ts';
 
 /** Counts from the newest channel, so that a move keeps its meaning when an earlier one is left out. */
 const CHANNEL = [0, 1, 2] as const;
@@ -40,7 +40,14 @@ const MOVES = {
     incoming: OUTCOME,
     times: TIMES,
   },
-  offer: { channel: CHANNEL, by: ['node', 'peer'], sat: [...SAT, 'all', 'all'], expiry: [40, 8, -5], steps: STEPS, times: TIMES },
+  offer: {
+    channel: CHANNEL,
+    by: ['node', 'peer'],
+    sat: [...SAT, 'all', 'all'],
+    expiry: [40, 8, -5],
+    steps: STEPS,
+    times: TIMES,
+  },
   /** Resolves all HTLCs that one side has offered. */
   resolve: { channel: CHANNEL, by: ['node', 'peer'], outcome: ['fulfill', 'fail'], steps: STEPS },
   fee: { channel: CHANNEL, feeratePerKw: FEERATE, steps: STEPS },
