@@ -133,7 +133,7 @@ function hintOf(error: ApiError): string | undefined {
 
 /** Makes the commands of a hint find the same node, where the user has named its data folder. */
 export const forDataDir = (hint: string, named: string | undefined): string =>
-  named === undefined ? hint : hint.replaceAll('`runnel ', () => `\`runnel --datadir ${shellWord(named)} `);
+  named === undefined ? hint : hint.replaceAll(/`runnel (?!signer )/g, () => `\`runnel --datadir ${shellWord(named)} `);
 
 /** Prints on stderr what went wrong and what to do next, and returns the exit status. Rethrows unknown errors. */
 export function reportFailure(

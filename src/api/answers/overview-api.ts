@@ -67,7 +67,8 @@ export function overviewOf(node: ApiNode): Overview {
     }),
     pending: { ...waiting, limboSat: sumOf(summaries.map(({ limboSat = 0n }) => limboSat)) },
     streams: streamTotals(node.streams.all()),
-    cover: coverOf(node),
+    // A validating signer punishes breaches itself.
+    cover: node.remoteSigner === undefined ? coverOf(node) : undefined,
     risk: riskView(node),
     onchain: onchainBalance(node),
     alarms: alarmsOf(node),

@@ -246,7 +246,7 @@ export class LinkedSigner implements RemoteSigner {
       alarms.clear('signer_unreachable', 'signer');
     } else if (this.#tasks.timeOf('unreachable') === undefined) {
       const message = (): string =>
-        `the signer at ${this.#where} is unreachable (${this.#link.problem}): the node cannot pay, receive or forward`;
+        `the signer at ${this.#where} is unreachable, so the node cannot pay, receive or forward: ${this.#link.problem}`;
       this.#tasks.after(
         PATIENCE_MS,
         () => alarms.raise('signer_unreachable', 'signer', { message: message() }),

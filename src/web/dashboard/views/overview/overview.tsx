@@ -98,6 +98,7 @@ function NodeOverview() {
             <ActivityList recent={{ overview, payments, invoices, forwards }} />
             <div class="stack">
               {overview.cover !== undefined && <CoverLine cover={overview.cover} />}
+              <SignerPanel />
               <Liquidity overview={overview} />
               <Figures overview={overview} />
               <div class="buttons">
@@ -107,8 +108,9 @@ function NodeOverview() {
           </div>
           {overview.risk !== undefined && <Risk risk={overview.risk} />}
           <OwnFailover />
-          <SignerPanel />
-          {isOfRunnel && <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />}
+          {isOfRunnel && nodeInfo.value?.signer === undefined && (
+            <Towers client={client} towers={towers} onChecked={() => loader.invalidate()} />
+          )}
           {ownTower !== undefined && <Guests tower={ownTower} />}
         </div>
       )}
