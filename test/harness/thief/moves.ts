@@ -51,20 +51,24 @@ const MOVES = {
   /** Resolves all HTLCs that one side has offered. */
   resolve: { channel: CHANNEL, by: ['node', 'peer'], outcome: ['fulfill', 'fail'], steps: STEPS },
   fee: { channel: CHANNEL, feeratePerKw: FEERATE, steps: STEPS },
-  step: { channel: CHANNEL, request: ['sign', 'revoke', 'revoked', 'preimage', 'announce', 'forceClose'] },
+  step: { channel: CHANNEL, request: ['sign', 'revoke', 'revoked', 'preimage', 'announce', 'keys', 'forceClose'] },
   close: { channel: CHANNEL, form: ['local', 'remote', 'legacy'], to: PAYEE, feeSat: [300, 2_500, 300_000] },
-  spend: { to: PAYEE, percent: [100, 1, 50], feeSat: [500, 2_500, 300_000], times: [1, 3] },
+  spend: { to: PAYEE, permille: [1_000, 10, 500, 997, 999], feeSat: [500, 2_500, 300_000], times: [1, 3] },
   publish: { channel: CHANNEL, which: ['latest', 'previous', 'richest', 'dearest', 'closing'] },
   /** Changes one field of a request to come. */
   tamper: { after: [0, 1, 2, 3, 5, 8], salt: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11] },
   /** Repeats earlier requests in one batch, in reverse order. */
   replay: { back: [1, 2, 3, 5, 9, 20], count: [1, 3] },
   kill: { effect: [0, 1, 2, 3, 5] },
+  /** Replaces fewer blocks than `min_depth`. The transactions of those blocks leave the mempool too. */
+  reorg: { depth: [1, 2] },
   day: {},
 } as const;
 
 const SETTINGS = {
   marketPerKw: [1_000, 253, 2_500],
+  /** The mempool then takes nothing that pays less than the market's feerate. */
+  isMempoolFull: [false, true],
   /** A late thief reveals a preimage on chain only when the signer has broadcast the timeout. */
   claims: ['late', 'early'],
   /** In each block, the thief asks the signer to spend the UTXOs that its sweeper is using. */
@@ -89,6 +93,7 @@ const WEIGHTS: Readonly<Record<Kind, number>> = {
   tamper: 4,
   replay: 2,
   kill: 2,
+  reorg: 2,
   day: 1,
 };
 

@@ -47,7 +47,9 @@ export class Requester {
 
   /** The owner starts a signer again that was killed. */
   async revive(): Promise<void> {
-    await this.#mesh.until('the signer is up', () => (this.#signer.start(), this.#signer.isReady));
+    if (this.#signer.isReady) return;
+    this.#signer.start();
+    await this.#mesh.until('the signer is up', () => this.#signer.isReady);
   }
 
   /** Sends one batch, again if the signer is killed. Returns whether the signer has accepted its last request. */
@@ -136,7 +138,8 @@ export class Requester {
     for (const state of [channel?.lifecycle, ...states])
       this.reached[`${request.type} ${verdict.replace(/[0-9a-f]{8,}|[0-9][0-9\s]*/g, '#')} ${state}`] = 1;
     const dossier = this.#loot.dossiers.findLast(({ index }) => index === Reflect.get(request, 'channelIndex'));
-    if (answer.type !== 'done' || answer.result.length === 0 || dossier === undefined) return;
+    if (answer.type !== 'done' || answer.result.length === 0 || dossier === undefined || request.type === 'keys')
+      return;
     if (request.type === 'close' && request.remoteSignature)
       return void dossier.closings.push(Transaction.fromBuffer(answer.result));
     const message = decodeMessage(answer.result);

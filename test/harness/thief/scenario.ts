@@ -98,6 +98,7 @@ async function setUp(mesh: Mesh, signer: MeshSigner, theft: Theft): Promise<Thie
   await thief.play({ kind: 'forward', block: 0, sat: 400_000 });
   await thief.play({ kind: 'forward', block: 0, from: 1, to: 0 });
   await thief.play({ kind: 'day', block: 0 });
+  if (settings.isMempoolFull) await mesh.chain.setFees({ mempoolMinimum: settings.marketPerKw });
   if (Object.keys(thief.requester.reached).some((answer) => !answer.includes(' done ')))
     throw new Error(`the signer has refused an honest node:\n${mesh.story()}`);
   return thief;
@@ -113,7 +114,10 @@ async function end(mesh: Mesh, signer: MeshSigner, thief: Thief, theft: Theft): 
   const live = () => [...signer.signer.context.channels.all()];
   await thief.requester.ask(...live().map(({ index }) => ({ type: 'forceClose', channelIndex: index }) as const));
   for (let blocks = 0; blocks < MAX_BLOCKS && live().some(({ data }) => data.confirmation); blocks++) {
-    if (blocks === CONTESTED_BLOCKS) thief.marketPerKw = FLOOR_FEERATE_PER_KW;
+    if (blocks === CONTESTED_BLOCKS) {
+      thief.marketPerKw = FLOOR_FEERATE_PER_KW;
+      await mesh.chain.setFees({ mempoolMinimum: 0 });
+    }
     await thief.mine(1);
   }
   await mesh.runFor(20);

@@ -78,7 +78,8 @@ export class Thief {
       else if (move.kind === 'offer') {
         const { by, sat, expiry, steps } = fieldsOf(move);
         const balanceMsat = requester.channel(index)?.data[by === 'node' ? 'toLocalMsat' : 'toRemoteMsat'] ?? 0n;
-        const amountMsat = sat === 'all' ? balanceMsat : toMsat(BigInt(sat));
+        // The rest pays for the anchors, but not for the commitment's fee.
+        const amountMsat = sat === 'all' ? balanceMsat - 700_000n : toMsat(BigInt(sat));
         await this.#offer(index, by, [{ ...this.#htlc(expiry), amountMsat }], steps);
       } else if (move.kind === 'resolve') {
         const { by, outcome, steps } = fieldsOf(move);
@@ -97,6 +98,7 @@ export class Thief {
         requester.tampering.set(requester.sent.length + fieldsOf(move).after, fieldsOf(move).salt);
       else if (move.kind === 'replay')
         await requester.ask(...requester.sent.slice(-fieldsOf(move).back).slice(0, fieldsOf(move).count).toReversed());
+      else if (move.kind === 'reorg') await this.#reorg(fieldsOf(move).depth);
       else if (move.kind === 'kill' && move.effect) this.#signer.crashAfter(move.effect);
       else if (move.kind === 'kill') this.#signer.crash();
       else this.#signer.clockSkewMs += 25 * 3_600_000;
@@ -145,6 +147,15 @@ export class Thief {
     if (isOpener) await this.#askToSpend(funding);
     else if (this.blocks.favourIfValid(funding)) this.#coin = restOf(funding);
     if (funds === 'confirmed') await this.mine(3);
+  }
+
+  async #reorg(depth: number): Promise<void> {
+    const { mempool } = this.#mesh.chain.embedded;
+    const removed = this.blocks.mined.filter(({ height }) => height > this.blocks.height - depth);
+    this.blocks.revertTo(this.blocks.height - depth);
+    mempool.removeWithDescendants(removed.flatMap(({ txid }) => mempool.get(txid) ?? []));
+    for (let left = depth + 1; left > 0; left--) this.blocks.mine(undefined);
+    await this.#mesh.everybodySees();
   }
 
   async #forward(move: MoveOf<'forward'>): Promise<void> {
@@ -213,6 +224,7 @@ export class Thief {
     const { requester } = this;
     if (type === 'forceClose') await requester.ask({ type, channelIndex });
     else if (type === 'announce') await requester.ask({ type, channelIndex, shortChannelId: 1n });
+    else if (type === 'keys') await requester.ask({ type, channelIndex, firstPoint: 0, numPoints: 2 });
     else if (type !== 'preimage') await requester[type](channelIndex);
     else await requester.ask(...this.#pending(channelIndex, 'peer').map((htlc) => ({ type, channelIndex, ...htlc })));
   }
@@ -236,9 +248,9 @@ export class Thief {
     await this.requester.ask({ ...request, remoteSignature });
   }
 
-  async #spend({ to, percent, feeSat }: MoveOf<'spend'>): Promise<void> {
+  async #spend({ to, permille, feeSat }: MoveOf<'spend'>): Promise<void> {
     const utxos = this.#signer.signer.context.wallet.listUnspent('available');
-    const amountSat = (sumOf(utxos.map((utxo) => utxo.amountSat)) * BigInt(percent)) / 100n - BigInt(feeSat);
+    const amountSat = (sumOf(utxos.map((utxo) => utxo.amountSat)) * BigInt(permille)) / 1_000n - BigInt(feeSat);
     if (amountSat > 0n)
       await this.#askToSpend(this.#walletPayment(utxos, { script: this.#scriptOf(to), amountSat }, BigInt(feeSat)));
   }
