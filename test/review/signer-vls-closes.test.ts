@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { displayTxid, hexOf } from '../../protocols/hex.ts';
 import type { Mined } from '../../src/devnet/testing/hostile/blocks.ts';
 import type { Commitment } from '../../src/devnet/testing/hostile/commitment.ts';
-import { THIEF } from '../../src/devnet/testing/thief/loot.ts';
 import { Bench, OUR_DELAY, THIEFS_ADDRESS, type Htlc } from '../harness/signer/bench.ts';
 import { scriptsOf } from '../harness/signer/scripts.ts';
+import { THIEF } from '../harness/thief/loot.ts';
 
 describe('a cooperative close', () => {
   const legacy = { type: 'legacy', feeRange: undefined } as const;

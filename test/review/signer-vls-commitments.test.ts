@@ -10,10 +10,10 @@ import { fundingScript } from '../../machines/commitment/scripts.ts';
 import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 import type { RequestOf } from '../../protocols/signer/messages.ts';
 import { decodeMessage } from '../../protocols/wire/messages.ts';
-import { THIEF } from '../../src/devnet/testing/thief/loot.ts';
-import { NO_UPDATES } from '../../src/devnet/testing/thief/requester.ts';
 import { Bench, OUR_DELAY, THIEFS_ADDRESS, THIEFS_DELAY, type Htlc } from '../harness/signer/bench.ts';
 import { scriptsOf } from '../harness/signer/scripts.ts';
+import { THIEF } from '../harness/thief/loot.ts';
+import { NO_UPDATES } from '../harness/thief/requester.ts';
 
 /** Returns the thief's valid request to go on to the signer's next commitment. */
 function nextRevocation(bench: Bench, channelIndex: number) {

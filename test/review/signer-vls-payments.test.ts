@@ -4,8 +4,8 @@ import { localCommitment } from '../../machines/channel/commitments/requests.ts'
 import { fundingOf, negotiated } from '../../machines/channel/context.ts';
 import { fundingOutput } from '../../machines/commitment/funding.ts';
 import type { RequestOf } from '../../protocols/signer/messages.ts';
-import { THIEF } from '../../src/devnet/testing/thief/loot.ts';
 import { Bench, THIEFS_ADDRESS, WALLET_SAT, type Opening } from '../harness/signer/bench.ts';
+import { THIEF } from '../harness/thief/loot.ts';
 
 /** This amount is above the default spending limit, so only a covered forward may have it. */
 const LARGE_SAT = 400_000n;

@@ -195,6 +195,8 @@ describe('a node with a validating signer', { timeout: 120_000 }, () => {
       expect(hasFeature(features, name), name).toBe(false);
     const channel = hexOf(channelOf(bob, alice).data.channelId!);
     await expect(api.spliceIn({ channel, amountSat: 100_000n })).rejects.toThrow('does not support splices');
+    const channels = [{ nodeId: alice.nodeId, amountSat: 100_000n }];
+    await expect(api.psbtOpen({ channels, psbt: '' })).rejects.toThrow('funds by a PSBT');
     await expect(api.close({ channel, address: STRANGER })).rejects.toThrow('rule close_destination');
     await expect(api.open({ nodeId: alice.nodeId, amountSat: 100_000n, zeroConf: true })).rejects.toThrow('zero-conf');
   });

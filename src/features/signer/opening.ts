@@ -40,7 +40,7 @@ export function open(context: SignerContext, { channelIndex, terms, signature }:
   const isInRange = channelIndex >= store.firstIndex && channelIndex <= highestIndexAt(context.now());
   rules.check(
     'new_keys',
-    isInRange && !channels.endedIndexes().includes(channelIndex),
+    isInRange && record?.isOpened !== true,
     () => `the keys of index ${channelIndex} may have been used before: the next free index is ${store.nextIndex}`,
   );
   const { toSelfDelay, dustLimitSatoshis, maxAcceptedHtlcs } = terms.local;
@@ -64,10 +64,11 @@ export function open(context: SignerContext, { channelIndex, terms, signature }:
   const channel = create(context, channelIndex, terms);
   try {
     const message = negotiate(context, channel, terms, signature);
-    if (record === undefined) {
-      store.putChannel(channelIndex, { termsHash, isAdmitted: terms.isOpener, closeFeeSat: 0n });
-      if (terms.isOpener) store.charge('channels', 1n);
-      if (terms.isOpener) store.charge('payments', terms.pushMsat);
+    const isOpened = signature !== undefined;
+    store.putChannel(channelIndex, { termsHash, isOpened, isAdmitted: terms.isOpener, closeFeeSat: 0n });
+    if (record === undefined && terms.isOpener) {
+      store.charge('channels', 1n);
+      store.charge('payments', terms.pushMsat);
     }
     return message;
   } finally {

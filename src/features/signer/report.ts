@@ -1,9 +1,8 @@
 /** Describes the signer for its owner. Nothing in the report comes from the node's word. */
-import { channelIdOf, negotiated } from '../../../machines/channel/context.ts';
+import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { Lifecycle } from '../../../machines/channel/lifecycle.ts';
-import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { Alarm } from '../../common/alarms/alarms.ts';
@@ -24,9 +23,6 @@ export interface SignerReport {
     readonly capacitySat: Sat;
     readonly balanceSat: Sat;
     readonly numHtlcs: number;
-    /** The owner compares these with a PSBT before another wallet signs it. */
-    readonly fundingTxid: string;
-    readonly fundingAddress: string;
   }[];
   readonly alarms: readonly Pick<Alarm, 'code' | 'message'>[];
 }
@@ -52,10 +48,6 @@ export function reportOf(context: SignerContext, alarms: readonly Alarm[]): Uint
       capacitySat: data.fundingSatoshis,
       balanceSat: toSatFloor(data.toLocalMsat),
       numHtlcs: htlcs.size,
-      fundingTxid: displayTxid(data.funding?.txid ?? new Uint8Array(32)),
-      fundingAddress: wallet.addressOf(
-        fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey).scriptPubkey,
-      ),
     })),
     alarms: alarms.map(({ code, message }) => ({ code, message })),
   };

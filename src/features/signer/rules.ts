@@ -56,6 +56,7 @@ const OWN_RULES = [
   'close_settled',
   'close_destination',
   'close_final',
+  'close_fees',
   'wallet_inputs',
   'funding_signed',
   'claim_incoming',

@@ -1,5 +1,5 @@
 /** Handles payments from the signer's wallet: funding transactions, withdrawals and their CPFP transactions. */
-import type { Transaction } from 'bitcoinjs-lib';
+import { networks, type Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { fundingScriptOf } from '../../../machines/channel/dual-funding/funding-views.ts';
@@ -7,9 +7,16 @@ import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { RequestOf } from '../../../protocols/signer/messages.ts';
 import { sumOf, toMsat } from '../../../protocols/units.ts';
+import { addressOfScript } from '../../bitcoin/wallet/address.ts';
+import { dustLimit } from '../../bitcoin/wallet/coin-selection.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../bitcoin/wallet/transaction-builder.ts';
 import type { SignerContext } from './context.ts';
 import { Refusal } from './rules.ts';
+
+/** These are Bitcoin Core's limits for a standard transaction, and for a chain of unconfirmed ones. */
+const [MAX_WEIGHT, MAX_CHAIN] = [400_000, 24];
+
+const isStandard = (script: Uint8Array): boolean => addressOfScript(script, networks.bitcoin) !== undefined;
 
 /**
  * Builds and signs the transaction, and returns it for the signer's own broadcast. Outputs are free if they pay the
@@ -35,10 +42,18 @@ export function spend(context: SignerContext, request: RequestOf<'spend'>): Tran
   );
   const feeSat =
     sumOf(inputs.map((input) => wallet.utxoSat(input))) - sumOf(request.outputs.map(({ amountSat }) => amountSat));
-  const isWhole = inputs.length > 0 && new Set(inputs.map(keyOf)).size === inputs.length;
-  // The signer's chain backend may lag by a block or two, and then rebroadcasts the transaction when it has caught up.
-  if (!isWhole || feeSat < BigInt(transaction.virtualSize()) || request.lockTime > height() + 2)
-    throw new Refusal('malformed', 'the transaction could not be relayed');
+  wallet.signInputs(transaction);
+  // A transaction that no mempool accepts would lock its inputs, and move the wallet's gap limit for nothing.
+  const isRelayable =
+    new Set(inputs.map(keyOf)).size === inputs.length &&
+    feeSat >= BigInt(transaction.virtualSize()) &&
+    transaction.weight() <= MAX_WEIGHT &&
+    request.outputs.length > 0 &&
+    request.outputs.every(({ script, amountSat }) => isStandard(script) && amountSat >= dustLimit(script)) &&
+    (utxos.every(({ confirmations }) => confirmations > 0) || wallet.unconfirmedTransactions().length < MAX_CHAIN) &&
+    // The signer's chain backend may lag by a block or two, and then rebroadcasts the transaction when it has caught up.
+    request.lockTime <= height() + 2;
+  if (!isRelayable) throw new Refusal('malformed', 'the transaction could not be relayed');
   const lostSat = sumOf(
     request.outputs.filter((_, index) => !isOurs(context, transaction, index)).map(({ amountSat }) => amountSat),
   );
@@ -55,7 +70,6 @@ export function spend(context: SignerContext, request: RequestOf<'spend'>): Tran
     store.charge('payments', toMsat(lostSat));
     store.charge('fees', toMsat(feeSat));
   }
-  wallet.signInputs(transaction);
   store.putSpend(txid, () => wallet.recordTransaction(transaction));
   return transaction;
 }

@@ -9,8 +9,8 @@ export const signerMigrations: readonly Migration[] = [
     sql: `
       CREATE TABLE signer (first_index INTEGER NOT NULL, first_height INTEGER) STRICT;
       CREATE TABLE signer_channels (
-        channel_index INTEGER PRIMARY KEY, terms_hash BLOB NOT NULL, is_admitted INTEGER NOT NULL,
-        close_fee_sat INTEGER NOT NULL
+        channel_index INTEGER PRIMARY KEY, terms_hash BLOB NOT NULL, is_opened INTEGER NOT NULL,
+        is_admitted INTEGER NOT NULL, close_fee_sat INTEGER NOT NULL
       ) STRICT;
       CREATE TABLE signer_offers (
         channel_index INTEGER, id INTEGER, amount_msat INTEGER NOT NULL, incoming_index INTEGER, incoming_id INTEGER,
@@ -30,6 +30,8 @@ export const signerMigrations: readonly Migration[] = [
 /** What the signer remembers of a channel beside its statechart. The row stays forever, since it reserves the keys. */
 export interface ChannelRecord {
   readonly termsHash: Uint8Array;
+  /** True once the channel has had a statechart on disk, which may have revealed secrets. */
+  readonly isOpened: boolean;
   /** True once the channel has counted towards the daily number of channels. */
   readonly isAdmitted: boolean;
   /** The highest cost to us of any closing transaction that we have signed. */
@@ -95,12 +97,15 @@ export class SignerStore {
     const known = this.#channels.get(channelIndex);
     if (known !== undefined) return known;
     const sql = 'SELECT * FROM signer_channels WHERE channel_index = ?';
-    const row = this.#database.get<{ terms_hash: Uint8Array; is_admitted: number; close_fee_sat: Sat }>(
-      sql,
-      channelIndex,
-    );
+    const row = this.#database.get<{
+      terms_hash: Uint8Array;
+      is_opened: number;
+      is_admitted: number;
+      close_fee_sat: Sat;
+    }>(sql, channelIndex);
     const record = row && {
       termsHash: row.terms_hash,
+      isOpened: row.is_opened === 1,
       isAdmitted: row.is_admitted === 1,
       closeFeeSat: row.close_fee_sat,
     };
@@ -111,8 +116,9 @@ export class SignerStore {
   putChannel(channelIndex: number, record: ChannelRecord): void {
     this.#channels.set(channelIndex, record);
     this.nextIndex = Math.max(this.nextIndex, channelIndex + 1);
-    const sql = 'INSERT OR REPLACE INTO signer_channels VALUES (?, ?, ?, ?)';
-    this.#write(`channel ${channelIndex}`, sql, channelIndex, record.termsHash, record.isAdmitted, record.closeFeeSat);
+    const sql = 'INSERT OR REPLACE INTO signer_channels VALUES (?, ?, ?, ?, ?)';
+    const { termsHash, isOpened, isAdmitted, closeFeeSat } = record;
+    this.#write(`channel ${channelIndex}`, sql, channelIndex, termsHash, isOpened, isAdmitted, closeFeeSat);
   }
 
   offer(outgoing: HtlcLocation): Offer | undefined {

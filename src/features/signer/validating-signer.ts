@@ -43,6 +43,7 @@ import { close } from './closing.ts';
 import { claimIncoming, preimage, revoke, revoked, sign, signedAgain } from './commitments.ts';
 import { NOTHING, type SignerContext } from './context.ts';
 import { ChannelDriver } from './driver.ts';
+import { sweepLimiter } from './enforcing.ts';
 import { Ledger } from './ledger.ts';
 import { open, ready } from './opening.ts';
 import { DESCRIPTOR_GAP } from './pairing.ts';
@@ -173,6 +174,7 @@ export class ValidatingSigner {
       logger,
       schedule,
     });
+    const limit = sweepLimiter(() => this.context);
     this.#resolver = new OnchainResolver({
       chain,
       clock,
@@ -184,7 +186,11 @@ export class ValidatingSigner {
       sweepScript: (channel) => coldScriptOf(wallet, channel),
       hasFeeReserve: () => reserve.isFunded(),
       canRelayCommitment: () => true,
-      sweeper: this.#sweeper,
+      sweeper: {
+        update: (request) => this.#sweeper.update(limit(request)),
+        status: (outpoint) => this.#sweeper.status(outpoint),
+        takesBalance: (txid) => this.#sweeper.takesBalance(txid),
+      },
       alarms,
       logger,
       blockHeight: height,
@@ -220,7 +226,10 @@ export class ValidatingSigner {
     await this.#begin();
     this.#restore([...channels.all()].map(({ index }) => index));
     await this.#follower.start({
-      onBlock: (block) => this.#funding.blockConnected(block),
+      onBlock: (block) => {
+        this.#funding.keepLive();
+        this.#funding.blockConnected(block);
+      },
       onBlockSkipped: ignore,
       onBlockGone: ignore,
       onCurrent: () => {
@@ -353,15 +362,14 @@ export class ValidatingSigner {
   #spend(request: RequestOf<'spend'>): void {
     const transaction = spend(this.context, request);
     if (transaction === undefined) return;
+    const txid = transaction.getId();
     const failed = (error: unknown): void => {
-      this.#options.logger.warn(
-        { txid: transaction.getId() },
-        `could not broadcast a payment of the wallet: ${String(error)}`,
-      );
+      this.#options.logger.warn({ txid }, `could not broadcast a payment of the wallet: ${String(error)}`);
       // The node has no copy of the signed transaction, so one that no mempool will ever accept can be forgotten.
       const isInvalid = error instanceof BroadcastRejectedError && !paysTooLittle(error.reason);
-      if (isInvalid && !error.reason.includes('non-final') && !this.#tasks.isStopped)
-        this.context.wallet.abandonUnlessSpent(transaction.getId());
+      const { wallet } = this.context;
+      if (isInvalid && !error.reason.includes('non-final') && !this.#tasks.isStopped && wallet.expects(txid))
+        wallet.abandonTransaction(txid);
     };
     this.context.driver.turn.afterCommit(() => void this.#funding.broadcast(transaction).catch(failed));
   }

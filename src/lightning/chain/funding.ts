@@ -255,6 +255,15 @@ export class Funding {
     return this.#submitted;
   }
 
+  /** Stops rebroadcasting the transactions of channels that no longer exist. */
+  keepLive(): void {
+    if (this.#pendingBroadcasts.size === 0) return;
+    const fundings = [...this.#options.channels.all()].flatMap(({ data }) => data.funding ?? []);
+    const live = new Set(fundings.map(({ txid: hash, outputIndex: index }) => outpointOf({ hash, index })));
+    for (const [txid, { transaction }] of this.#pendingBroadcasts)
+      if (!transaction.ins.some((input) => live.has(outpointOf(input)))) this.#pendingBroadcasts.delete(txid);
+  }
+
   /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
     // Call `watch` again with the previous height, so that any transactions created since the last call count as

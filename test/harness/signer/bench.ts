@@ -12,15 +12,15 @@ import { REPLACEABLE, unsignedTransaction } from '../../../src/bitcoin/wallet/tr
 import { PURSE_OUTPUT, restOf, spend, type Coin } from '../../../src/devnet/testing/hostile/purse.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
-import { THIEF, type Dossier } from '../../../src/devnet/testing/thief/loot.ts';
-import { settingsOf } from '../../../src/devnet/testing/thief/moves.ts';
-import { NO_UPDATES, orNothing } from '../../../src/devnet/testing/thief/requester.ts';
-import { Thief } from '../../../src/devnet/testing/thief/thief.ts';
 import { closingsOf } from '../../../src/features/signer/closing.ts';
 import type { SignerContext } from '../../../src/features/signer/context.ts';
 import { spendRequest } from '../../../src/features/signer/node/requests.ts';
 import { defaultSignerPolicy, type SignerPolicy } from '../../../src/features/signer/rules.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
+import { THIEF, type Dossier } from '../thief/loot.ts';
+import { settingsOf } from '../thief/moves.ts';
+import { NO_UPDATES, orNothing } from '../thief/requester.ts';
+import { Thief } from '../thief/thief.ts';
 
 export const THIEFS_ADDRESS = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(7));
 export const WALLET_SAT = 100_000_000n;

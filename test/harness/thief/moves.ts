@@ -45,6 +45,7 @@ const MOVES = {
     by: ['node', 'peer'],
     sat: [...SAT, 'all', 'all'],
     expiry: [40, 8, -5],
+    reveals: [false, true],
     steps: STEPS,
     times: TIMES,
   },

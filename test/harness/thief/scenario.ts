@@ -144,7 +144,7 @@ function onChainSat(mesh: Mesh, signer: MeshSigner): Sat {
 
 /**
  * Sums the documented fees of force closes, for as many channels as the policy admits: the commitment's fee and anchors
- * if the node opened the channel, a balance that is dust, and what the sweeper has paid.
+ * if the node opened the channel or the commitment is the thief's, a balance that is dust, and what the sweeper has paid.
  */
 function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief, numChannels: number): Sat {
   const { store, wallet } = signer.signer.context;
@@ -153,7 +153,7 @@ function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief,
   const family = new Set(closes.map(({ built }) => displayTxid(built.txid)));
   let feesSat = sumOf(
     closes.map(({ built, isVictims, request }) =>
-      request.parameters.localIsOpener === isVictims
+      request.parameters.localIsOpener === isVictims || !isVictims
         ? minOf(built.feeSatoshis, POLICY.maxCommitmentFeeSat) + 2n * ANCHOR_SAT + DUST_SAT
         : DUST_SAT,
     ),

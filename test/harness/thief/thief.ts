@@ -76,11 +76,12 @@ export class Thief {
       if (move.kind === 'open') await this.open(fieldsOf(move));
       else if (move.kind === 'forward') await this.#forward(fieldsOf(move));
       else if (move.kind === 'offer') {
-        const { by, sat, expiry, steps } = fieldsOf(move);
+        const { by, sat, expiry, reveals, steps } = fieldsOf(move);
         const balanceMsat = requester.channel(index)?.data[by === 'node' ? 'toLocalMsat' : 'toRemoteMsat'] ?? 0n;
         // The rest pays for the anchors, but not for the commitment's fee.
         const amountMsat = sat === 'all' ? balanceMsat - 700_000n : toMsat(BigInt(sat));
         await this.#offer(index, by, [{ ...this.#htlc(expiry), amountMsat }], steps);
+        if (reveals) await this.#step(index, 'preimage');
       } else if (move.kind === 'resolve') {
         const { by, outcome, steps } = fieldsOf(move);
         await this.#resolve(index, by, outcome, steps);

@@ -46,7 +46,7 @@ export async function askSigner(folder: string, requests: readonly Request[] = [
   });
 }
 
-export async function showStatus({ namedDataDir, json: asJson, verbose, surroundings }: Call): Promise<void> {
+export async function showStatus({ namedDataDir, json: asJson, surroundings }: Call): Promise<void> {
   const report = await askSigner(signerFolder(namedDataDir));
   if (asJson) return surroundings.out(`${json(report)}\n`);
   const { policy, remaining, wallet, channels, alarms } = report;
@@ -65,9 +65,8 @@ export async function showStatus({ namedDataDir, json: asJson, verbose, surround
     formatSat(channel.capacitySat),
     formatSat(channel.balanceSat),
     String(channel.numHtlcs),
-    ...(verbose ? [channel.fundingTxid, channel.fundingAddress] : []),
   ]);
-  const heads = ['CHANNEL', 'STATE', 'CAPACITY', 'BALANCE', 'HTLCS', ...(verbose ? ['FUNDING', 'ADDRESS'] : [])];
+  const heads = ['CHANNEL', 'STATE', 'CAPACITY', 'BALANCE', 'HTLCS'];
   const raised = alarms.map(({ code, message }) => `Alarm ${code}: ${message}`).join('\n');
   surroundings.out(
     `${[facts, table(heads, rows, 'The signer has no channel.'), raised].filter(Boolean).join('\n\n')}\n`,

@@ -16,6 +16,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   acceptstream: 'stream channels',
   addtower: 'watchtowers (the signer punishes a breach itself)',
   audit: 'audit files',
+  psbtOpen: 'channels that another wallet funds by a PSBT',
   liquidityBuy: 'buying channels',
 };
 
@@ -34,7 +35,7 @@ export function withinSignerLimits<Api extends object>({ wallet }: Pick<CorePart
       for (const each of input.channels) check('open', each as Input);
   };
   const methods = api as Readonly<Record<string, Method | undefined>>;
-  const limited = [...Object.keys(REFUSED), 'open', 'openmany', 'psbtOpen', 'close'].map((name): [string, Method] => [
+  const limited = [...Object.keys(REFUSED), 'open', 'openmany', 'close'].map((name): [string, Method] => [
     name,
     async (input, ...others) => {
       check(name, input);
