@@ -29,10 +29,16 @@ const REPLACEMENTS: readonly (readonly [imports: RegExp, module: string])[] = [
     `${REFUSE} export const wordlist = [], validateMnemonic = () => true;` +
       'export { refuse as entropyToMnemonic, refuse as mnemonicToSeedSync };',
   ],
+  // The native library reads noble's Schnorr functions when it loads, so only a call may throw. The WebAssembly build
+  // borrows `multiplyScalars`, which a penalty needs for its revocation key.
   [
     /^\.\/noble\.js$/,
-    'export const noble = new Proxy({}, { get() { ' +
-      "throw new Error('the signer needs libsecp256k1, natively or as WebAssembly'); } });",
+    `import { hex } from '@scure/base';
+    const ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n;
+    const scalar = (bytes) => BigInt('0x' + hex.encode(bytes));
+    const multiplyScalars = (a, b) => hex.decode(((scalar(a) * scalar(b)) % ORDER).toString(16).padStart(64, '0'));
+    const lacking = () => { throw new Error('the signer needs libsecp256k1, natively or as WebAssembly'); };
+    export const noble = new Proxy({ multiplyScalars }, { get: (own, name) => own[name] ?? lacking });`,
   ],
 ];
 
