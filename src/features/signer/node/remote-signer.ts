@@ -7,6 +7,7 @@ import { MAX_POINTS, standings, type Standing } from '../../../../protocols/sign
 import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
+import { decodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import type { SignerInfo } from '../../../api/contract/node.ts';
 import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
@@ -70,6 +71,12 @@ export class LinkedSigner implements RemoteSigner {
     this.#forecast = new OfferForecast(node, this.#link);
     this.#outbox = new SignerOutbox(node, this.#link, this.#forecast, (...refused) => this.#refused(...refused));
     this.#outbox.load();
+    node.announcements.askSigner = (channelIndex, shortChannelId, use) => {
+      const onDone = (result: Uint8Array): void => use(decodeMessage(result) as MessageOf<'announcement_signatures'>);
+      this.#link.push([
+        pendingOf({ type: 'announce', channelIndex, shortChannelId }, { onDone, onRefused: () => true }),
+      ]);
+    };
   }
 
   async start(recovery: Recovery): Promise<Recovery> {

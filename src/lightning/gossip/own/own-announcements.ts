@@ -13,6 +13,8 @@ import type { AnnouncedChannel, Announcer, DelayedUpdate } from '../announcer.ts
 
 /** Gives the announcer this node's channels with their policies. */
 export class OwnAnnouncements {
+  /** Set if a validating signer holds the funding keys. It calls `use` with our signatures when it has them. */
+  askSigner?: (channelIndex: number, shortChannelId: bigint, use: (ours: AnnouncementSignatures) => void) => void;
   readonly #policies: ForwardingPolicies;
   readonly #announcer: Announcer;
   /** The short channel id under which the announcer knows each channel. */
@@ -62,6 +64,12 @@ export class OwnAnnouncements {
   publish(channel: LiveChannel, shortChannelId: bigint, theirs: AnnouncementSignatures): void {
     const { keys, data } = channel;
     const unsigned = unsignedAnnouncement(negotiated(data), shortChannelId);
+    if (this.askSigner !== undefined)
+      return this.askSigner(channel.index, shortChannelId, (ours) => {
+        if (this.#told.get(channel.index) !== shortChannelId) return;
+        this.#announcer.announceChannel(unsigned, ours, theirs);
+        this.#announcer.repeatUpdate(shortChannelId);
+      });
     const ours = signChannelAnnouncement(
       unsigned,
       (hash) => keys.node.signGossip(hash),
