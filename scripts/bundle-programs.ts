@@ -4,7 +4,7 @@
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import { build, type Metafile, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
 import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
@@ -69,6 +69,8 @@ const sharedErrors: Plugin = {
   },
 };
 
+const outputs: Metafile['outputs'] = {};
+
 /** Bundles the sources with shared chunks, and returns the files that went into them. */
 async function bundle(sources: Readonly<Record<string, string>>, first: readonly Plugin[] = []): Promise<string[]> {
   const { metafile } = await build({
@@ -100,6 +102,7 @@ async function bundle(sources: Readonly<Record<string, string>>, first: readonly
       throw new Error(`${entryPoint} would lose its named exports: add its package to COMMON_JS_ON_DEMAND`);
   }
   for (const path of Object.keys(metafile.outputs)) writeFileSync(path, inAscii(readFileSync(path, 'utf8')));
+  Object.assign(outputs, metafile.outputs);
   return Object.keys(metafile.inputs);
 }
 
@@ -111,4 +114,4 @@ const ofSigner = await bundle({ signer }, [fewPackages]);
 inputs.push(ofSigner);
 recordInputs('signer', ofSigner);
 writeFileSync(join(OUT, 'LICENSES.txt'), licences(inputs.flat()));
-recordInputs('programs', inputs.flat());
+recordInputs('programs', inputs.flat(), outputs);

@@ -1,6 +1,7 @@
 /** Records which npm packages each bundler has put into its output. The SBOM and the licence files list them. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Metafile } from 'esbuild';
 import type { Plugin } from 'vite';
 
 /** Has one file for each bundle, in the format of esbuild's `--metafile`. */
@@ -25,10 +26,11 @@ export function packagesOf(inputs: readonly string[]): BundledPackage[] {
   });
 }
 
-export function recordInputs(bundle: string, files: readonly string[]): void {
+/** `outputs` lists the inputs of each output file. */
+export function recordInputs(bundle: string, files: readonly string[], outputs?: Metafile['outputs']): void {
   const inputs = Object.fromEntries(files.map((file) => [file, {}]));
   mkdirSync(INPUTS_FOLDER, { recursive: true });
-  writeFileSync(join(INPUTS_FOLDER, `${bundle}.json`), JSON.stringify({ inputs }));
+  writeFileSync(join(INPUTS_FOLDER, `${bundle}.json`), JSON.stringify({ inputs, outputs }));
 }
 
 /** Calls `recordInputs` for a build by Vite. Vite builds a worker separately, so a worker needs this plugin too. */
