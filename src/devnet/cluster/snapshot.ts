@@ -23,7 +23,7 @@ export interface NodeSnapshot {
 const HELD_AFTER_MS = 3_000;
 
 /** Waits until no HTLC is pending and both ends of each channel agree, then returns what each node has. */
-export const takeSnapshot = (cluster: Cluster): Promise<NodeSnapshot[]> =>
+export const takeSnapshot = (cluster: Pick<Cluster, 'nodes'>): Promise<NodeSnapshot[]> =>
   snapshotWhen(cluster, (now) => pendingIn(now, []));
 
 /** Like `takeSnapshot`, but the HTLCs of an earlier snapshot may stay. */
@@ -43,7 +43,7 @@ export function takeFirstSnapshot(cluster: Cluster): Promise<NodeSnapshot[]> {
 }
 
 async function snapshotWhen(
-  { nodes }: Cluster,
+  { nodes }: Pick<Cluster, 'nodes'>,
   pending: (snapshot: readonly NodeSnapshot[]) => string | undefined,
 ): Promise<NodeSnapshot[]> {
   let snapshot: NodeSnapshot[] = [];
