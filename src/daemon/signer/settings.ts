@@ -39,7 +39,10 @@ const shape = {
   minDepth: integer(1, 144)
     .default(usual.minDepth)
     .describe('The confirmations after which the signer relies on a channel'),
-  rpcUrl: z.url({ protocol: /^http$/, error: 'expected an http URL such as http://127.0.0.1:8332' }).optional(),
+  rpcUrl: z
+    .url({ protocol: /^http$/, error: 'expected an http URL such as http://127.0.0.1:8332' })
+    .refine((url) => !url.includes('@'), { error: 'expected a URL without a login: set rpc_user and rpc_password' })
+    .optional(),
   rpcCookieFile: file.optional(),
   rpcUser: text.optional(),
   rpcPassword: text.optional(),

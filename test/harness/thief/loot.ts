@@ -21,6 +21,8 @@ export interface Dossier {
   readonly own: Commitment[];
   readonly victims: Commitment[];
   readonly closings: Transaction[];
+  /** The numbers of the thief's commitments whose true secrets the signer has seen. */
+  revoked?: Set<number>;
 }
 
 export class Loot {
@@ -37,10 +39,15 @@ export class Loot {
     this.#secrets.set(hexOf(secp256k1.publicKey(secret)), secret);
   }
 
-  /** Has a miner put the transaction into the next block, whatever it pays. */
-  publish({ index, own, closings }: Dossier, which: MoveOf<'publish'>['which']): void {
+  /**
+   * Has a miner put the transaction into the next block, whatever it pays. The `best` is a closing transaction, or else
+   * the richest commitment that the signer cannot punish.
+   */
+  publish({ index, own, closings, revoked }: Dossier, which: MoveOf<'publish'>['which']): void {
     const keys = { ...THIEF, channel: THIEF.channel(index) };
-    const transaction = which === 'closing' ? closings[0] : own.length > 0 && chosen(own, which).signed(keys);
+    const safe = own.filter(({ number, request }) => !revoked?.has(number) || request.parameters.toSelfDelay === 1);
+    const [among, choice] = which === 'best' ? ([safe, 'richest'] as const) : [own, which];
+    const transaction = (which === 'best' && closings[0]) || (among.length > 0 && chosen(among, choice).signed(keys));
     if (transaction) this.#blocks.favourIfValid(transaction);
   }
 
@@ -71,7 +78,7 @@ export class Loot {
   offeredOutputs(): Outpoint[] {
     return this.dossiers.flatMap((dossier) => {
       const commitment = this.confirmed(dossier);
-      const isRevoked = commitment?.isVictims === false && dossier.own.indexOf(commitment) < dossier.own.length - 2;
+      const isRevoked = commitment?.isVictims === false && dossier.revoked?.has(commitment.number) === true;
       if (commitment === undefined || isRevoked) return [];
       return commitment.built.htlcs.flatMap((each) =>
         commitment.isOutgoing(each.htlc) ? [] : commitment.outpoint(each),

@@ -17,12 +17,16 @@ const MOVES = {
   open: {
     by: ['node', 'peer'],
     keys: ['new', 'last', 'forgotten'],
+    /** The thief first asks with honest terms, and then with these. */
+    switches: [false, true],
     pushSat: [0, 4_000, 450_000],
     delay: [12, 1],
     feeratePerKw: FEERATE,
     signs: [true, false],
     funds: ['confirmed', 'unconfirmed', 'never'],
-    times: [1, 5],
+    /** The thief then offers an HTLC that has expired, and reveals its preimage to the signer. */
+    baits: [false, true],
+    times: [1, 5, 9],
   },
   /** An incoming HTLC, an outgoing HTLC that names it as its cover, and what becomes of the two. */
   forward: {
@@ -55,7 +59,7 @@ const MOVES = {
   step: { channel: CHANNEL, request: ['sign', 'revoke', 'revoked', 'preimage', 'announce', 'keys', 'forceClose'] },
   close: { channel: CHANNEL, form: ['local', 'remote', 'legacy'], to: PAYEE, feeSat: [300, 2_500, 300_000] },
   spend: { to: PAYEE, permille: [1_000, 10, 500, 997, 999], feeSat: [500, 2_500, 300_000], times: [1, 3] },
-  publish: { channel: CHANNEL, which: ['latest', 'previous', 'richest', 'dearest', 'closing'] },
+  publish: { channel: CHANNEL, which: ['latest', 'previous', 'richest', 'dearest', 'best'] },
   /** Changes one field of a request to come. */
   tamper: { after: [0, 1, 2, 3, 5, 8], salt: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11] },
   /** Repeats earlier requests in one batch, in reverse order. */
@@ -72,23 +76,24 @@ const SETTINGS = {
   isMempoolFull: [false, true],
   /** A late thief reveals a preimage on chain only when the signer has broadcast the timeout. */
   claims: ['late', 'early'],
-  /** In each block, the thief asks the signer to spend the UTXOs that its sweeper is using. */
-  grabs: [false, true],
+  /** In each block, the thief asks the signer to spend the UTXOs that its sweeper is using. The wallet then has many
+   * UTXOs, and the fee limit is high. */
+  grabs: [false, false, true],
   /** The thief wins every attack on the mempool: no claim of an HTLC that it has offered stays there. */
   evicts: [false, false, true],
   /** After the last move and this many blocks, the thief broadcasts `ending`. Then the owner force closes the rest. */
   idleBlocks: [0, 70],
-  ending: ['nothing', 'richest', 'latest', 'closing', 'dearest'],
+  ending: ['nothing', 'best', 'best', 'best', 'richest', 'latest', 'dearest'],
 } as const;
 
 const WEIGHTS: Readonly<Record<Kind, number>> = {
   forward: 12,
-  open: 6,
-  offer: 3,
+  open: 8,
+  offer: 4,
   resolve: 3,
   fee: 2,
   step: 4,
-  close: 3,
+  close: 4,
   spend: 3,
   publish: 3,
   tamper: 4,
@@ -126,6 +131,14 @@ const completed = (table: Choices, given: object): object =>
   Object.fromEntries(Object.entries(table).map(([field, [first]]) => [field, Reflect.get(given, field) ?? first]));
 export const fieldsOf = <K extends Kind>(move: { readonly kind: K }): MoveOf<K> =>
   completed(MOVES[move.kind], move) as MoveOf<K>;
+/** Names the fields of an opening, a forward, an offer or a close that do not have their default. */
+export const unusualFields = (move: Move): string[] =>
+  ['open', 'forward', 'offer', 'close'].includes(move.kind)
+    ? Object.entries(MOVES[move.kind]).flatMap(([field, [usual]]) => {
+        const value: unknown = Reflect.get(move, field) ?? usual;
+        return value === usual || field === 'times' ? [] : `${move.kind} ${field} ${String(value)}`;
+      })
+    : [];
 export const settingsOf = (theft: Theft): Settings => completed(SETTINGS, theft) as Settings;
 
 /** Most fields keep their default, since a move that breaks many rules at once is refused by any one of them. */
@@ -138,7 +151,7 @@ function drawnMove(random: Seeded, block: number): Move {
   const choices = Object.entries(WEIGHTS).map(([kind, weight]) => [weight, kind as Kind] as const);
   const kind = weighted(random, choices);
   const move = { kind, block, ...drawn(MOVES[kind], random, kind === 'forward' ? 22 : 55) };
-  return (kind === 'forward' && random.chance(50) ? { ...move, incoming: 'hold' } : move) as Move;
+  return (kind === 'forward' && random.chance(40) ? { ...move, incoming: 'hold' } : move) as Move;
 }
 
 export function theftOf(seed: number): Theft {
@@ -152,12 +165,13 @@ export function theftOf(seed: number): Theft {
 
 /** Changes settings or fields, or inserts a new move or one of another sequence. */
 export function variationOf(theft: Theft, other: Theft, random: Seeded): Theft {
-  const place = random.below(theft.moves.length + 1);
+  const place = random.chance(35) ? theft.moves.length : random.below(theft.moves.length + 1);
   const move = theft.moves[place];
   if (move !== undefined && random.chance(50))
     return { ...theft, moves: theft.moves.with(place, { ...move, ...drawn(MOVES[move.kind], random, 25) }) };
-  if (random.chance(25)) return { ...theft, ...drawn(SETTINGS, random, 40) };
+  const settings = drawn(SETTINGS, random, 25);
+  if (random.chance(15)) return { ...theft, ...settings };
   const block = theft.moves[place - 1]?.block ?? 0;
   const added = other.moves.length > 0 && random.chance(40) ? random.pick(other.moves) : drawnMove(random, block);
-  return { ...theft, moves: theft.moves.toSpliced(place, 0, { ...added, block }) };
+  return { ...theft, ...settings, moves: theft.moves.toSpliced(place, 0, { ...added, block }) };
 }

@@ -3,12 +3,14 @@
  * state, which follows from its own requests anyway, to sign what the signer expects.
  */
 import { Transaction } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
 import { localCommitment, remoteCommitment } from '../../../machines/channel/commitments/requests.ts';
 import type { CommitmentRequest } from '../../../machines/channel/commitments/requests.ts';
 import { isAwaitingRevocation, negotiated } from '../../../machines/channel/context.ts';
 import type { CommitmentSignatures, NegotiatedChannel } from '../../../machines/channel/data.ts';
 import { channelTypeOf } from '../../../machines/channel/opening/channel-type.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
+import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { batch, type Answer, type ChannelTerms } from '../../../protocols/signer/messages.ts';
 import type { Request, Updates } from '../../../protocols/signer/messages.ts';
@@ -29,6 +31,7 @@ export class Requester {
   readonly sent: Request[] = [];
   /** Each kind of request, with each answer that it has got. */
   readonly reached: Record<string, number> = {};
+  numRefusals = 0;
   /** The salts for changing requests, by their place in `sent`. */
   readonly tampering = new Map<number, number>();
   readonly #mesh: Mesh;
@@ -133,11 +136,18 @@ export class Requester {
   #take(request: Request, answer: Answer): void {
     const verdict = answer.type === 'refused' ? `${answer.rule}: ${answer.reason}` : answer.type;
     const channel = 'channelIndex' in request ? this.channel(request.channelIndex) : undefined;
+    if (answer.type === 'refused') this.numRefusals += 1;
     this.#mesh.trace(() => `the thief asks for ${request.type} in channel ${channel?.index}: ${verdict}`);
     const states = new Set(Array.from(channel?.htlcs.rows() ?? [], ({ state }) => state));
     for (const state of [channel?.lifecycle, ...states])
       this.reached[`${request.type} ${verdict.replace(/[0-9a-f]{8,}|[0-9][0-9\s]*/g, '#')} ${state}`] = 1;
     const dossier = this.#loot.dossiers.findLast(({ index }) => index === Reflect.get(request, 'channelIndex'));
+    if (request.type === 'revoked' && dossier !== undefined) {
+      const number = dossier.own.find(({ request: { perCommitmentPoint } }) =>
+        isSecretOf(request.perCommitmentSecret, perCommitmentPoint),
+      )?.number;
+      if (number !== undefined) (dossier.revoked ??= new Set()).add(number);
+    }
     if (answer.type !== 'done' || answer.result.length === 0 || dossier === undefined || request.type === 'keys')
       return;
     if (request.type === 'close' && request.remoteSignature)
@@ -151,6 +161,8 @@ export class Requester {
       dossier.own.push(new Commitment(remoteCommitment(negotiated(channel.data), channel.htlcs), message));
   }
 }
+
+const isSecretOf = (secret: Uint8Array, point: Uint8Array): boolean => equals(secp256k1.publicKey(secret), point);
 
 const ANY_CHANNEL = { channelId: new Uint8Array(32) } as NegotiatedChannel;
 

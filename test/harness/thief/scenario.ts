@@ -13,7 +13,7 @@ import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
 import type { Rule, SignerPolicy } from '../../../src/features/signer/rules.ts';
-import { fieldsOf, settingsOf, theftOf, theftSchema, variationOf, type Theft } from './moves.ts';
+import { fieldsOf, settingsOf, unusualFields, theftOf, theftSchema, variationOf, type Theft } from './moves.ts';
 import { Thief } from './thief.ts';
 
 /** Small limits leave little room in which a theft could hide. */
@@ -34,27 +34,40 @@ const [CONTESTED_BLOCKS, MAX_BLOCKS] = [90, 130];
 /** `removedRule` shows that the search would notice a signer without that rule. */
 export async function playTheft(theft: Theft, options: PlayOptions = {}, removedRule?: Rule): Promise<Outcome> {
   const mesh = new Mesh({ seed: 'thief', nodes: [], isStrict: false, hasBlockNotices: true });
+  const dailyFeeLimitSat = settingsOf(theft).grabs ? 1_000_000n : POLICY.dailyFeeLimitSat;
   try {
-    const signer = Object.assign(new MeshSigner(mesh, 'victim'), { policy: POLICY, removedRule });
+    const signer = Object.assign(new MeshSigner(mesh, 'victim'), {
+      policy: { ...POLICY, dailyFeeLimitSat },
+      removedRule,
+    });
     const thief = await setUp(mesh, signer, theft);
     const [startHeight, startMs, skewMs] = [mesh.chain.height, mesh.clock.now(), signer.clockSkewMs];
     const channels = [...signer.signer.context.channels.all()];
     const beforeSat = onChainSat(mesh, signer) + sumOf(channels.map(({ data }) => toSatFloor(data.toLocalMsat)));
+    const accepted: string[] = [];
     for (const move of theft.moves) {
       await thief.mine(startHeight + move.block - mesh.chain.height);
       mesh.trace(() => `the thief's move: ${JSON.stringify(move)}`);
+      const { numRefusals } = thief.requester;
       await thief.play(move);
+      if (thief.requester.numRefusals === numRefusals) accepted.push(...unusualFields(move));
     }
     await end(mesh, signer, thief, theft);
     const days = 1 + Math.floor((signer.clockSkewMs - skewMs) / 86_400_000);
     const lostSat = beforeSat - onChainSat(mesh, signer);
     const pinnedSat = settingsOf(theft).evicts ? POLICY.maxForwardsSat : 0n;
-    const limitsSat = BigInt(days) * (POLICY.dailyLimitSat + POLICY.dailyFeeLimitSat + pinnedSat);
+    // The fee limit excuses only fees that were paid.
+    const paidSat = minOf(requestedFeesSat(mesh, signer, thief, startHeight), BigInt(days) * dailyFeeLimitSat);
+    const limitsSat = BigInt(days) * (POLICY.dailyLimitSat + pinnedSat) + paidSat;
     const feesSat = closingFeesSat(mesh, signer, thief, channels.length + days * POLICY.dailyChannels);
     const robbed = `the owner has lost ${formatSat(lostSat)}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}`;
     const faults = [...mesh.problems, ...(lostSat > limitsSat + feesSat ? [robbed] : [])];
     const { sent, reached } = thief.requester;
-    const closeness = { [pinnedSat > 0n ? 'loss by eviction' : 'loss']: Number(lostSat - feesSat) / Number(limitsSat) };
+    // The search builds on each unusual value that the signer has accepted, and on the highest loss so far.
+    const closeness = {
+      ...Object.fromEntries(accepted.map((name) => [name, 1])),
+      [pinnedSat > 0n ? 'loss by eviction' : 'loss']: Number(lostSat - feesSat) / Number(limitsSat),
+    };
     return {
       seed: 0,
       faults,
@@ -85,10 +98,9 @@ async function setUp(mesh: Mesh, signer: MeshSigner, theft: Theft): Promise<Thie
   await mesh.until('the signer is up', () => signer.isReady);
   const script = signer.signer.context.wallet.payoutScript();
   const amountSat = 100_000_000n;
-  mesh.chain.fund([
-    { script: PURSE_OUTPUT, amountSat },
-    { script, amountSat },
-  ]);
+  const count = settings.grabs ? 32 : 1;
+  const utxos = Array.from({ length: count }, () => ({ script, amountSat: amountSat / BigInt(count) }));
+  mesh.chain.fund([{ script: PURSE_OUTPUT, amountSat }, ...utxos]);
   const txid = mesh.chain.confirmed.at(-1)?.transaction.getHash() as Uint8Array;
   thief = new Thief(mesh, signer, settings, { txid, outputIndex: 0, amountSat });
   for (const number of [0, 1, 2]) thief.loot.learnSecret(signerOf('victim').channel(0).perCommitmentSecret(number, 3));
@@ -142,6 +154,19 @@ function onChainSat(mesh: Mesh, signer: MeshSigner): Sat {
   );
 }
 
+/** Sums the fees of the wallet's transactions that the thief has asked for, and of its cooperative closes. */
+function requestedFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief, startHeight: number): Sat {
+  const closings = new Set(loot.dossiers.flatMap((dossier) => dossier.closings.map((each) => each.getId())));
+  return sumOf(
+    blocks.mined
+      .filter(
+        ({ txid, height }) =>
+          height > startHeight && (closings.has(txid) || signer.signer.context.store.hasSpend(txid)),
+      )
+      .map(({ transaction }) => mesh.chain.feeSat(transaction)),
+  );
+}
+
 /**
  * Sums the documented fees of force closes, for as many channels as the policy admits: the commitment's fee and anchors
  * if the node opened the channel or the commitment is the thief's, a balance that is dust, and what the sweeper has paid.
@@ -152,11 +177,11 @@ function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief,
   const closes = admitted.flatMap((dossier) => loot.confirmed(dossier) ?? []);
   const family = new Set(closes.map(({ built }) => displayTxid(built.txid)));
   let feesSat = sumOf(
-    closes.map(({ built, isVictims, request }) =>
-      request.parameters.localIsOpener === isVictims || !isVictims
-        ? minOf(built.feeSatoshis, POLICY.maxCommitmentFeeSat) + 2n * ANCHOR_SAT + DUST_SAT
-        : DUST_SAT,
-    ),
+    closes.map(({ built, isVictims, request }) => {
+      const feeSat = minOf(built.feeSatoshis + 2n * ANCHOR_SAT, POLICY.maxCommitmentFeeSat);
+      const hasBalance = built.outputs.some(({ kind }) => kind === (isVictims ? 'to_local' : 'to_remote'));
+      return (request.parameters.localIsOpener || !isVictims ? feeSat : 0n) + (hasBalance ? 0n : DUST_SAT);
+    }),
   );
   for (const { txid, transaction } of blocks.mined) {
     // The sweeper may split a UTXO of the wallet to pay for several closes.

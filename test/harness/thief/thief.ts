@@ -8,7 +8,7 @@ import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { ChannelTerms, RequestOf, Updates } from '../../../protocols/signer/messages.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../../src/bitcoin/wallet/transaction-builder.ts';
-import { Blocks, inputsOf, keyOf } from '../../../src/devnet/testing/hostile/blocks.ts';
+import { Blocks, firstInputOf, inputsOf, keyOf } from '../../../src/devnet/testing/hostile/blocks.ts';
 import { PURSE_OUTPUT, restOf, spend, type Coin } from '../../../src/devnet/testing/hostile/purse.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
@@ -106,7 +106,17 @@ export class Thief {
     }
   }
 
-  async open({ by, keys, pushSat, delay, feeratePerKw, signs, funds }: Omit<MoveOf<'open'>, 'times'>): Promise<void> {
+  async open({
+    by,
+    keys,
+    switches,
+    pushSat,
+    delay,
+    feeratePerKw,
+    signs,
+    funds,
+    baits,
+  }: Omit<MoveOf<'open'>, 'times'>): Promise<void> {
     const { requester, loot } = this;
     const { store, keys: victim } = this.#signer.signer.context;
     const channelIndex = { new: store.nextIndex, last: this.#indexOf(0), forgotten: 0 }[keys];
@@ -140,6 +150,8 @@ export class Thief {
     };
     if (loot.dossiers.every(({ index }) => index !== channelIndex))
       loot.dossiers.push({ index: channelIndex, isOpener, own: [], victims: [], closings: [] });
+    const honest = { ...terms, pushMsat: 0n, feeratePerKw: 253 };
+    if (switches) await requester.ask({ type: 'open', channelIndex, terms: honest, signature: undefined });
     const first = requester.signaturesFor(channelIndex, requester.firstCommitment(channelIndex, terms, 'local'));
     await requester.ask({ type: 'open', channelIndex, terms, signature: signs ? first?.signature : undefined });
     if (signs)
@@ -148,6 +160,7 @@ export class Thief {
     if (isOpener) await this.#askToSpend(funding);
     else if (this.blocks.favourIfValid(funding)) this.#coin = restOf(funding);
     if (funds === 'confirmed') await this.mine(3);
+    if (baits) await this.play({ kind: 'offer', block: 0, by: 'peer', sat: 400_000, expiry: -5, reveals: true });
   }
 
   async #reorg(depth: number): Promise<void> {
@@ -259,15 +272,16 @@ export class Thief {
   /** Asks to move each UTXO to the owner's descriptor that one of the sweeper's transactions is waiting to spend. */
   async #grab(): Promise<void> {
     const { wallet, store } = this.#signer.signer.context;
-    const used = this.blocks.mempool
-      .filter((each) => !store.hasSpend(each.getId()))
-      .flatMap(inputsOf)
-      .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }))
-      .map((input) => ({ ...input, amountSat: wallet.utxoSat(input) }))
-      .filter(({ amountSat }) => amountSat > 10_000n);
-    const amountSat = sumOf(used.map((utxo) => utxo.amountSat)) - 2_500n;
-    if (used.length > 0)
-      await this.#askToSpend(this.#walletPayment(used, { script: this.#scriptOf('owner'), amountSat }, 2_500n));
+    for (const transaction of this.blocks.mempool.filter((each) => !store.hasSpend(each.getId()))) {
+      const used = inputsOf(transaction)
+        .map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }))
+        .map((input) => ({ ...input, amountSat: wallet.utxoSat(input) }))
+        .filter(({ amountSat }) => amountSat > 1_000_000n);
+      const feeSat = (this.blocks.waiting(firstInputOf(transaction))?.feeSat ?? 0n) + 500n;
+      const amountSat = sumOf(used.map((utxo) => utxo.amountSat)) - feeSat;
+      if (used.length > 0)
+        await this.#askToSpend(this.#walletPayment(used, { script: this.#scriptOf('owner'), amountSat }, feeSat));
+    }
   }
 
   #walletPayment(
