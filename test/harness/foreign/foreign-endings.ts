@@ -75,7 +75,7 @@ export interface ForcedEnd {
   readonly opener: Side;
   readonly closer: Side;
   readonly htlcs: readonly PendingHtlc[];
-  /** Runnel is killed once the commitment has confirmed, and started again. */
+  /** Runnel, or its signer if it has one, is killed once the commitment has confirmed, and started again. */
   readonly isKilled?: boolean;
 }
 
@@ -90,7 +90,8 @@ export async function playForcedEnd(
   const started = await begin(world, opener, htlcs);
   const { channel, underway } = started;
   await forceClose(world, closer, channel);
-  if (isKilled === true) await world.runnel.kill().then(() => world.runnel.restart());
+  const victim = world.signer ?? world.runnel;
+  if (isKilled === true) await victim.kill().then(() => victim.restart());
   for (const each of underway) if (each.isClaimed) claim(world, each);
   // Whoever has a preimage takes its HTLC to the chain meanwhile.
   for (let block = 0; block < BLOCKS_TO_CLAIM; block++) await world.mine(1);
@@ -360,9 +361,14 @@ export async function mineUntil(
   });
 }
 
-export async function wallets({ runnel, foreign }: ForeignWorld): Promise<Gains<Side>> {
+/** With a signer, Runnel's funds include what its closes have paid to the signer's descriptor. */
+export async function wallets({ runnel, foreign, signer }: ForeignWorld): Promise<Gains<Side>> {
   const { confirmedSat, unconfirmedSat, immatureSat, reservedSat } = (await runnel.client.balance()).onchain;
-  return { runnel: confirmedSat + unconfirmedSat + immatureSat + reservedSat, foreign: await foreign.onchainSat() };
+  const paidOutSat = (await signer?.paidOutSat()) ?? 0n;
+  return {
+    runnel: confirmedSat + unconfirmedSat + immatureSat + reservedSat + paidOutSat,
+    foreign: await foreign.onchainSat(),
+  };
 }
 
 async function closingOf(

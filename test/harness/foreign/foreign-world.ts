@@ -15,6 +15,7 @@ import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type { Output } from '../../../src/sdk/client/client.ts';
 import { compilePrograms } from '../cluster/programs.ts';
+import { TestSigner } from '../cluster/signer.ts';
 import { fundLdk } from '../ldk/funding.ts';
 import { LdkNode } from '../ldk/node.ts';
 import { startSharedBitcoind, type SharedBitcoind } from './foreign-bitcoind.ts';
@@ -29,6 +30,7 @@ const COINS = 8;
  * none before eight.
  */
 const CONFIRMATIONS = 8;
+const WIDE_POLICY = { daily_limit_sat: 100_000_000, daily_fee_limit_sat: 1_000_000, daily_channels: 100 };
 
 export type Side = 'runnel' | 'foreign';
 
@@ -47,16 +49,19 @@ export class ForeignWorld {
   readonly bitcoind: SharedBitcoind;
   /** `near` has channels with Runnel, `far` with the foreign node. */
   readonly ldks: { readonly near: LdkNode; readonly far: LdkNode };
+  /** Holds Runnel's keys, if the world was started with `hasSigner`. */
+  readonly signer: TestSigner | undefined;
   readonly #group: ProcessGroup;
   readonly #folder: string;
   #numRestores = 0;
 
   private constructor(
-    parts: Pick<ForeignWorld, 'runnel' | 'foreign' | 'bitcoind' | 'ldks'>,
+    parts: Pick<ForeignWorld, 'runnel' | 'foreign' | 'bitcoind' | 'ldks' | 'signer'>,
     group: ProcessGroup,
     folder: string,
   ) {
     ({ runnel: this.#runnel, foreign: this.foreign, bitcoind: this.bitcoind, ldks: this.ldks } = parts);
+    this.signer = parts.signer;
     this.#group = group;
     this.#folder = folder;
   }
@@ -66,7 +71,7 @@ export class ForeignWorld {
     program: ForeignProgram,
     extraArgs: readonly string[] = [],
     runnelFlags: readonly string[] = [],
-    { isLight = false } = {},
+    { isLight = false, hasSigner = false } = {},
   ): Promise<ForeignWorld> {
     compilePrograms();
     const folder = mkdtempSync(join(tmpdir(), `runnel-${program.name}-`));
@@ -77,11 +82,17 @@ export class ForeignWorld {
       const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder, extraArgs });
       const foreign = await program.start({ process, chain: bitcoind.ofForeign.chain });
       const chain = isLight ? bitcoind.ofLightNode : bitcoind.ofRunnel.chain;
+      const signer = hasSigner
+        ? await TestSigner.init(group, bitcoind.ofRunnel.chain, join(folder, 'signer'), 'wpkh')
+        : undefined;
+      signer?.setPolicy(WIDE_POLICY);
+      signer?.pair(join(folder, 'runnel'));
+      await signer?.restart();
       const runnel = await startRunnel(group, folder, chain, 'runnel', runnelFlags);
       const ldk = (name: string, seed: number): Promise<LdkNode> =>
         LdkNode.start({ name, chain: bitcoind.chain.rpc, seed });
       const ldks = { near: await ldk('near', 1), far: await ldk('far', 2) };
-      const world = new ForeignWorld({ runnel, foreign, bitcoind, ldks }, group, folder);
+      const world = new ForeignWorld({ runnel, foreign, bitcoind, ldks, signer }, group, folder);
       await world.#fund();
       return world;
     } catch (error) {
@@ -136,6 +147,8 @@ export class ForeignWorld {
     await waitUntil(`all have seen block ${height}`, WAIT_MS, async () => {
       const ours = this.runnel.state === 'up' ? (await this.runnel.client.getinfo()).blockHeight : height;
       const theirs = this.foreign.process.isRunning ? await this.foreign.height() : height;
+      const signers = this.signer?.isRunning === true ? (await this.signer.report()).height : height;
+      if (signers < height) return `the signer is at ${signers}`;
       return ours >= height && theirs >= height
         ? undefined
         : `Runnel is at ${ours}, ${this.foreign.process.name} at ${theirs}`;
@@ -246,16 +259,15 @@ export class ForeignWorld {
     const { dataDir, flags = [], ...options } = this.runnel.options;
     const restoredDir = `${dataDir}-restored-${++this.#numRestores}`;
     const [words, backup] = [`${restoredDir}.words`, `${restoredDir}.backup`];
-    const { mnemonic } = z
-      .object({ mnemonic: z.string() })
-      .parse(JSON.parse(readFileSync(join(dataDir, 'seed'), 'utf8')));
-    writeFileSync(words, mnemonic);
+    if (this.signer === undefined) writeFileSync(words, mnemonicIn(dataDir));
+    else this.signer.pair(restoredDir);
+    const seed = this.signer === undefined ? ['--restore-seed', words] : [];
     copyFileSync(join(dataDir, 'channel.backup'), backup);
     rmSync(dataDir, { recursive: true });
     this.#runnel = await NodeProcess.start(this.#group, {
       ...options,
       dataDir: restoredDir,
-      flags: [...flags, '--restore-seed', words, ...(hasBackup ? ['--restore-backup', backup] : [])],
+      flags: [...flags, ...seed, ...(hasBackup ? ['--restore-backup', backup] : [])],
     });
   }
 
@@ -355,6 +367,9 @@ export class ForeignWorld {
     await this.synced();
   }
 }
+
+const mnemonicIn = (dataDir: string): string =>
+  z.object({ mnemonic: z.string() }).parse(JSON.parse(readFileSync(join(dataDir, 'seed'), 'utf8'))).mnemonic;
 
 export function replaceFolder(from: string, to: string): void {
   rmSync(to, { recursive: true, force: true });
