@@ -221,6 +221,10 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', { tim
     ])
       await expect(attempt()).rejects.toMatchObject({ code: 'signer_unsupported' });
     await expect(client.close({ channel: withBob, address: ELSEWHERE })).rejects.toThrow(/close_destination/);
+    const { txid } = await client.withdraw({ address: ELSEWHERE, amountSat: 10_000n });
+    await expect(client.bumpfee({ txid, feeratePerKw: 10_000 })).rejects.toMatchObject({ code: 'not_bumpable' });
+    await confirm(1);
+    expect((await signer.report()).alarms).toEqual([]);
   });
 
   it.each([

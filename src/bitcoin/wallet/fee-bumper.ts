@@ -130,6 +130,8 @@ export class FeeBumper {
     const [free] = largestFirst((isClose ? utxos.free() : utxos.ownChange()).filter((utxo) => utxo.txid === txid));
     const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
     if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
+      if (this.#options.signer.isRemote)
+        throw new WalletError('not_bumpable', `a validating signer does not replace ${txid} by RBF yet`, { txid });
       // Refuse RBF while the change output is reserved. A new channel's funding transaction may be spending that
       // output, and replacing `txid` would invalidate the funding transaction.
       if (utxos.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined))
