@@ -294,7 +294,10 @@ function expectSimulatedFee(
 async function bumpClose(world: ForeignWorld, { channelId }: RunnelChannel, feeratePerKw: number): Promise<bigint> {
   // The peer, who signs last, may broadcast the transaction before Runnel has heard of that signature.
   await waitUntil('Runnel has the closing transaction', WAIT_MS, async () => {
-    const { state } = await world.runnel.client.channel({ channel: channelId });
+    const { state, stateValue } = await world.runnel.client.channel({ channel: channelId });
+    // With a signer the wallet has no output for CPFP, so Runnel must be free to propose a replacement.
+    if (world.signer !== undefined && !matchesState({ lifecycle: { closing: { simple: 'ready' } } }, stateValue))
+      return `its channel is ${JSON.stringify(stateValue)}`;
     return state === 'closing' ? undefined : `its channel is ${state}`;
   });
   const [txid = ''] = await world.chain.mempool();
