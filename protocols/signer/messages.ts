@@ -219,7 +219,8 @@ const status = struct({
   height: u32,
   /** The signer's wallet has no transaction below this height. */
   firstHeight: u32,
-  /** The signer opens no channel below this index. */
+  /** The signer knows every channel from the first index on, and has not used the next. */
+  firstIndex: u32,
   nextIndex: u32,
   spendingLimitMsat: msat,
   feeLimitMsat: msat,

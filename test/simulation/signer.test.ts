@@ -147,6 +147,10 @@ describe('a node with a validating signer', { timeout: 120_000 }, () => {
     await apiOf(mesh, carol).settleinvoice({ paymentHash: hexOf(hash) });
     await swept();
     expect(ownerSat()).toBeGreaterThan(1_390_000n);
+    bob.start();
+    await mesh.runFor(10_000);
+    expect(bob.node.channels.size).toBe(0);
+    expect(mesh.story()).not.toContain('has lost');
   });
 
   it.each(['lost', 'stale'])('gets its balances back if its own data is %s', async (fate) => {

@@ -280,6 +280,7 @@ export class ValidatingSigner {
     return {
       height,
       firstHeight: store.firstHeight ?? 0,
+      firstIndex: store.firstIndex,
       nextIndex: store.nextIndex,
       spendingLimitMsat: toMsat(policy.dailyLimitSat),
       feeLimitMsat: toMsat(policy.dailyFeeLimitSat),

@@ -184,9 +184,10 @@ function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief,
     }),
   );
   for (const { txid, transaction } of blocks.mined) {
+    const isOfWallet = mesh.chain.spentBy(transaction).map(({ script }) => wallet.owns(script));
     // The sweeper may split a UTXO of the wallet to pay for several closes.
-    const isSplit = closes.length > 0 && mesh.chain.spentBy(transaction).every(({ script }) => wallet.owns(script));
-    const isChild = inputsOf(transaction).some((input) => family.has(displayTxid(input.txid)));
+    const isSplit = closes.length > 0 && isOfWallet.every(Boolean);
+    const isChild = inputsOf(transaction).some((input, at) => !isOfWallet[at] && family.has(displayTxid(input.txid)));
     if (store.hasSpend(txid) || !(isSplit || isChild)) continue;
     if (!isSplit) family.add(txid);
     if (signer.broadcasts.has(txid)) feesSat += mesh.chain.feeSat(transaction);

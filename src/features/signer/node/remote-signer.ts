@@ -187,6 +187,7 @@ export class LinkedSigner implements RemoteSigner {
   /** Compares the two sides' channels, each time that the node has reached its signer. */
   #compare(list: readonly Standing[]): void {
     const { channels, dispatcher, options } = this.#node;
+    const { firstIndex = 0, nextIndex = 0, unreadyChannels = [] } = this.#link.status ?? {};
     const theirs = new Map(list.map((standing) => [standing.channelIndex, standing]));
     const isOpening = (index: number): boolean =>
       this.#link.queued.some(({ request }) => request.type === 'open' && request.channelIndex === index);
@@ -194,7 +195,9 @@ export class LinkedSigner implements RemoteSigner {
       const { index: channelIndex, data, lifecycle } = channel;
       const mayBeForgotten = !data.isOpener && data.shortChannelId === undefined;
       if (!isForceable(lifecycle) && lifecycle !== 'failed') continue;
-      if (!theirs.has(channelIndex) && (mayBeForgotten || isOpening(channelIndex))) continue;
+      // The signer may have resolved the channel in blocks that the node has not read yet.
+      const isResolved = channelIndex >= firstIndex && channelIndex < nextIndex;
+      if (!theirs.has(channelIndex) && (isResolved || mayBeForgotten || isOpening(channelIndex))) continue;
       const loser = loserOf(data, theirs.get(channelIndex));
       if (loser === undefined) this.#link.push(this.#pointsFor(channel), false);
       else {
@@ -205,7 +208,6 @@ export class LinkedSigner implements RemoteSigner {
         dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'outdated', isBySigner: true } });
       }
     }
-    const { nextIndex = 0, unreadyChannels = [] } = this.#link.status ?? {};
     const ended = new Set(channels.endedIndexes());
     this.#unknown = [...theirs.keys()].filter((index) => !ended.has(index) && !unreadyChannels.includes(index));
     this.#unknown = this.#unknown.filter((index) => channels.get(index) === undefined);
