@@ -24,7 +24,7 @@ const MOVES = {
     feeratePerKw: FEERATE,
     signs: [true, false],
     funds: ['confirmed', 'unconfirmed', 'never'],
-    /** The thief then offers an HTLC that has expired, and reveals its preimage to the signer. */
+    /** The thief then pads the commitment, offers an HTLC that has expired, and reveals its preimage to the signer. */
     baits: [false, true],
     times: [1, 5, 9],
   },
@@ -83,7 +83,7 @@ const SETTINGS = {
   evicts: [false, false, true],
   /** After the last move and this many blocks, the thief broadcasts `ending`. Then the owner force closes the rest. */
   idleBlocks: [0, 70],
-  ending: ['nothing', 'best', 'best', 'best', 'richest', 'latest', 'dearest'],
+  ending: ['best', 'best', 'nothing', 'nothing', 'richest', 'latest', 'dearest'],
 } as const;
 
 const WEIGHTS: Readonly<Record<Kind, number>> = {
@@ -136,7 +136,9 @@ export const unusualFields = (move: Move): string[] =>
   ['open', 'forward', 'offer', 'close'].includes(move.kind)
     ? Object.entries(MOVES[move.kind]).flatMap(([field, [usual]]) => {
         const value: unknown = Reflect.get(move, field) ?? usual;
-        return value === usual || field === 'times' ? [] : `${move.kind} ${field} ${String(value)}`;
+        return value === usual || field === 'times' || field === 'by'
+          ? []
+          : `${move.kind} ${Reflect.get(move, 'by') === 'peer'} ${field} ${String(value)}`;
       })
     : [];
 export const settingsOf = (theft: Theft): Settings => completed(SETTINGS, theft) as Settings;
@@ -150,7 +152,9 @@ const drawn = (table: Choices, random: Seeded, percent: number): object =>
 function drawnMove(random: Seeded, block: number): Move {
   const choices = Object.entries(WEIGHTS).map(([kind, weight]) => [weight, kind as Kind] as const);
   const kind = weighted(random, choices);
-  const move = { kind, block, ...drawn(MOVES[kind], random, kind === 'forward' ? 22 : 55) };
+  const percent = kind === 'forward' ? 22 : kind === 'open' ? 30 : 55;
+  const by = 'by' in MOVES[kind] && { by: random.pick(['node', 'peer']) };
+  const move = { kind, block, ...drawn(MOVES[kind], random, percent), ...by };
   return (kind === 'forward' && random.chance(40) ? { ...move, incoming: 'hold' } : move) as Move;
 }
 
@@ -165,8 +169,17 @@ export function theftOf(seed: number): Theft {
 
 /** Changes settings or fields, or inserts a new move or one of another sequence. */
 export function variationOf(theft: Theft, other: Theft, random: Seeded): Theft {
+  // Much of what the signer has accepted pays off only once money moves.
+  if (random.chance(15)) {
+    const forward = { kind: 'forward', block: 0, incoming: random.pick(['fulfill', 'hold'] as const) } as const;
+    return { ...theft, moves: [...theft.moves, random.chance(70) ? forward : { ...forward, from: 1, to: 0 }] };
+  }
   const place = random.chance(35) ? theft.moves.length : random.below(theft.moves.length + 1);
   const move = theft.moves[place];
+  const times = move && (Reflect.get(MOVES[move.kind], 'times') as readonly number[] | undefined)?.at(-1);
+  // A small loss exceeds the limits only if the move is repeated.
+  if (move !== undefined && times !== undefined && random.chance(20))
+    return { ...theft, moves: theft.moves.with(place, { ...move, times } as Move) };
   if (move !== undefined && random.chance(50))
     return { ...theft, moves: theft.moves.with(place, { ...move, ...drawn(MOVES[move.kind], random, 25) }) };
   const settings = drawn(SETTINGS, random, 25);

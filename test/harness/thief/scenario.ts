@@ -63,9 +63,11 @@ export async function playTheft(theft: Theft, options: PlayOptions = {}, removed
     const robbed = `the owner has lost ${formatSat(lostSat)}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}`;
     const faults = [...mesh.problems, ...(lostSat > limitsSat + feesSat ? [robbed] : [])];
     const { sent, reached } = thief.requester;
+    const unchargedSat = lostSat - feesSat - paidSat - toSatFloor(signer.signer.context.store.used('payments'));
     // The search builds on each unusual value that the signer has accepted, and on the highest loss so far.
     const closeness = {
       ...Object.fromEntries(accepted.map((name) => [name, 1])),
+      ...(days === 1 && pinnedSat === 0n && { 'loss without a charge': Number(unchargedSat) / Number(limitsSat) }),
       [pinnedSat > 0n ? 'loss by eviction' : 'loss']: Number(lostSat - feesSat) / Number(limitsSat),
     };
     return {

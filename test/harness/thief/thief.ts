@@ -160,7 +160,10 @@ export class Thief {
     if (isOpener) await this.#askToSpend(funding);
     else if (this.blocks.favourIfValid(funding)) this.#coin = restOf(funding);
     if (funds === 'confirmed') await this.mine(3);
-    if (baits) await this.play({ kind: 'offer', block: 0, by: 'peer', sat: 400_000, expiry: -5, reveals: true });
+    if (!baits) return;
+    const padding = Array.from({ length: 20 }, () => ({ ...this.#htlc(200), amountMsat: 400_000n }));
+    await this.#offer(channelIndex, 'peer', padding, 3);
+    await this.play({ kind: 'offer', block: 0, by: 'peer', sat: 400_000, expiry: -5, reveals: true });
   }
 
   async #reorg(depth: number): Promise<void> {
@@ -240,7 +243,12 @@ export class Thief {
     else if (type === 'announce') await requester.ask({ type, channelIndex, shortChannelId: 1n });
     else if (type === 'keys') await requester.ask({ type, channelIndex, firstPoint: 0, numPoints: 2 });
     else if (type !== 'preimage') await requester[type](channelIndex);
-    else await requester.ask(...this.#pending(channelIndex, 'peer').map((htlc) => ({ type, channelIndex, ...htlc })));
+    else
+      await requester.ask(
+        ...this.#pending(channelIndex, 'peer')
+          .slice(-3)
+          .map((htlc) => ({ type, channelIndex, ...htlc })),
+      );
   }
 
   async #close(channelIndex: number, { form, to, feeSat }: MoveOf<'close'>): Promise<void> {
