@@ -1,5 +1,6 @@
 /** Plays a theft, and judges it by the chain alone: what the owner has in the end, and what the promise lets it lose. */
 import { readFileSync } from 'node:fs';
+import { z } from 'zod';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
@@ -7,12 +8,13 @@ import { minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts'
 import { formatSat } from '../../../src/common/amounts.ts';
 import { inputsOf } from '../../../src/devnet/testing/hostile/blocks.ts';
 import { PURSE_OUTPUT } from '../../../src/devnet/testing/hostile/purse.ts';
+import type { Space } from '../../../src/devnet/testing/scenarios/guided.ts';
 import type { Outcome, PlayOptions } from '../../../src/devnet/testing/scenarios/play.ts';
 import type { ScenarioInput, World } from '../../../src/devnet/testing/scenarios/scenario.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
-import type { Rule, SignerPolicy } from '../../../src/features/signer/rules.ts';
+import { signerRules, type Rule, type SignerPolicy } from '../../../src/features/signer/rules.ts';
 import { fieldsOf, settingsOf, unusualFields, theftOf, theftSchema, variationOf, type Theft } from './moves.ts';
 import { Thief } from './thief.ts';
 
@@ -171,20 +173,22 @@ function requestedFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thie
 
 /**
  * Sums the documented fees of force closes, for as many channels as the policy admits: the commitment's fee and anchors
- * if the node opened the channel or the commitment is the thief's, a balance that is dust, and what the sweeper has paid.
+ * if the node opened the channel or the commitment is revoked, a balance that is dust, and what the sweeper has paid.
  */
 function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief, numChannels: number): Sat {
   const { store, wallet } = signer.signer.context;
   const admitted = loot.dossiers.filter(({ index }) => store.channel(index)?.isAdmitted).slice(0, numChannels);
-  const closes = admitted.flatMap((dossier) => loot.confirmed(dossier) ?? []);
-  const family = new Set(closes.map(({ built }) => displayTxid(built.txid)));
-  let feesSat = sumOf(
-    closes.map(({ built, isVictims, request }) => {
-      const feeSat = minOf(built.feeSatoshis + 2n * ANCHOR_SAT, POLICY.maxCommitmentFeeSat);
-      const hasBalance = built.outputs.some(({ kind }) => kind === (isVictims ? 'to_local' : 'to_remote'));
-      return (request.parameters.localIsOpener || !isVictims ? feeSat : 0n) + (hasBalance ? 0n : DUST_SAT);
-    }),
-  );
+  const closes = admitted.flatMap((dossier) => {
+    const commitment = loot.confirmed(dossier);
+    if (commitment === undefined) return [];
+    const { built, isVictims, number, request } = commitment;
+    const isOurFee = request.parameters.localIsOpener === isVictims || (!isVictims && dossier.revoked?.has(number));
+    const feeSat = isOurFee ? minOf(built.feeSatoshis + 2n * ANCHOR_SAT, POLICY.maxCommitmentFeeSat) : 0n;
+    const hasBalance = built.outputs.some(({ kind }) => kind === (isVictims ? 'to_local' : 'to_remote'));
+    return { txid: displayTxid(built.txid), feeSat: feeSat + (hasBalance ? 0n : DUST_SAT) };
+  });
+  const family = new Set(closes.map(({ txid }) => txid));
+  let feesSat = sumOf(closes.map(({ feeSat }) => feeSat));
   for (const { txid, transaction } of blocks.mined) {
     const isOfWallet = mesh.chain.spentBy(transaction).map(({ script }) => wallet.owns(script));
     // The sweeper may split a UTXO of the wallet to pay for several closes.
@@ -197,24 +201,26 @@ function closingFeesSat(mesh: Mesh, signer: MeshSigner, { loot, blocks }: Thief,
   return feesSat;
 }
 
+export const thiefSpace = (removedRule?: Rule): Space<Theft> => ({
+  schema: theftSchema,
+  draw: theftOf,
+  play: (theft, options) => playTheft(theft, options, removedRule),
+  vary: (theft, other, _guidance, random) => variationOf(theft, other, random),
+});
+
 /** With `only`, every seed plays that sequence. */
-export function thiefScenario(only?: Theft): ScenarioInput {
+function thiefScenario(only: Theft | undefined, removedRule: Rule | undefined): ScenarioInput {
   const draw = (seed: number): Theft => only ?? theftOf(seed);
+  const space = { ...thiefSpace(removedRule), draw, hasOneStart: only !== undefined };
   const world: World<Theft> = {
     isOneRun: only !== undefined,
     stepsOf: (seed) => draw(seed).moves.map(({ kind, ...fields }) => ({ kind, fields, pauseMs: 0 })),
     play: async (seed, options) => {
       const { moves, ...rest } = draw(seed);
       const kept = moves.filter((_, place) => options.only?.includes(place + 1) ?? true);
-      return { ...(await playTheft({ ...rest, moves: kept }, options)), seed };
+      return { ...(await space.play({ ...rest, moves: kept }, options)), seed };
     },
-    space: {
-      schema: theftSchema,
-      draw,
-      play: playTheft,
-      hasOneStart: only !== undefined,
-      vary: (theft, other, _guidance, random) => variationOf(theft, other, random),
-    },
+    space,
   };
   return {
     description: "A thief who controls a node and all its peers takes no more than the limits of the node's signer",
@@ -224,4 +230,7 @@ export function thiefScenario(only?: Theft): ScenarioInput {
 }
 
 const saved = process.env.RUNNEL_THEFT;
-export default thiefScenario(saved ? theftSchema.parse(JSON.parse(readFileSync(saved, 'utf8'))) : undefined);
+export default thiefScenario(
+  saved ? theftSchema.parse(JSON.parse(readFileSync(saved, 'utf8'))) : undefined,
+  z.enum(signerRules).optional().parse(process.env.RUNNEL_REMOVED_RULE),
+);

@@ -1,0 +1,61 @@
+// @module-tag long
+import { describe, expect, it } from 'vitest';
+import { Corpus } from '../../src/devnet/testing/scenarios/guided.ts';
+import { signerRules, type Rule } from '../../src/features/signer/rules.ts';
+import { effort } from '../harness/effort.ts';
+import type { Move, Theft } from '../harness/thief/moves.ts';
+import { playTheft, thiefSpace } from '../harness/thief/scenario.ts';
+
+type Short = Move extends infer Each ? (Each extends Move ? Omit<Each, 'block'> : never) : never;
+
+const theft = (moves: readonly Short[], settings: Partial<Theft> = {}): Theft => ({
+  world: 'thief',
+  ...settings,
+  moves: moves.map((move) => ({ ...move, block: 0 })),
+});
+const HELD = { kind: 'forward', incoming: 'hold' } as const;
+
+/** For each rule, a theft that only this rule prevents. */
+const THEFTS: Readonly<Record<Rule, Theft>> = {
+  spending_limit: theft([{ kind: 'offer' }]),
+  fee_limit: theft([{ kind: 'spend', feeSat: 300_000 }]),
+  channel_limit: theft([{ kind: 'open', feeratePerKw: 25_000, times: 5 }]),
+  forward_limit: theft([{ ...HELD, to: 2 }, { ...HELD, to: 2 }, HELD, { ...HELD, to: 2 }, HELD], { evicts: true }),
+  new_keys: theft([{ kind: 'open', keys: 'forgotten' }], { ending: 'nothing' }),
+  same_terms: theft([{ kind: 'open', switches: true, pushSat: 450_000 }]),
+  breach_delay: theft([{ kind: 'open', by: 'peer', delay: 1 }, { kind: 'forward' }]),
+  commitment_fee: theft([{ kind: 'open', feeratePerKw: 200_000 }]),
+  commitment_balance: theft([{ kind: 'offer', by: 'peer', sat: 'all' }], { ending: 'nothing' }),
+  forward_pending: theft([{ kind: 'forward', incoming: 'fail' }]),
+  fee_funds: theft([{ kind: 'spend' }, { kind: 'step', request: 'keys' }, HELD], { ending: 'nothing' }),
+  close_settled: theft([HELD, { kind: 'close' }]),
+  close_destination: theft([{ kind: 'close', to: 'thief' }]),
+  close_final: theft([{ kind: 'close' }, { kind: 'forward' }]),
+  close_fees: theft([{ kind: 'open', by: 'peer', times: 9, baits: true }]),
+  wallet_inputs: theft([HELD], { grabs: true, idleBlocks: 70 }),
+  funding_signed: theft([{ kind: 'open', signs: false }]),
+  claim_incoming: theft([HELD]),
+  cover_once: theft([{ kind: 'forward', copies: 2 }]),
+  cover_committed: theft([{ kind: 'forward', incomingSteps: 2 }]),
+  cover_hash: theft([{ ...HELD, hash: 'other' }]),
+  cover_amount: theft([{ kind: 'forward', incomingPercent: 10 }]),
+  cover_confirmed: theft([{ kind: 'open', by: 'peer', funds: 'never' }, { kind: 'forward' }]),
+  cover_size: theft([{ ...HELD, sat: 990, times: 20 }]),
+  cover_delta: theft([{ ...HELD, delta: -5, outgoing: 'hold' }]),
+  cover_expiry: theft([{ ...HELD, expiry: -40 }]),
+};
+
+describe('a thief who controls the node and every peer', { timeout: 300_000 }, () => {
+  it.each(signerRules)('robs a signer only if the rule %s is removed', async (rule) => {
+    expect((await playTheft(THEFTS[rule], {}, rule)).faults).toEqual([expect.stringMatching(/^the owner has lost/)]);
+    expect((await playTheft(THEFTS[rule])).faults).toEqual([]);
+  });
+
+  it('finds no theft in a short search', async () => {
+    const corpus = new Corpus(thiefSpace(), 1);
+    while (corpus.numRuns < effort('RUNNEL_THEFTS', { quick: 15, thorough: 150 })) {
+      const { sequence, outcome } = await corpus.step((each) => playTheft(each as Theft));
+      expect(outcome.faults, JSON.stringify(sequence)).toEqual([]);
+    }
+  });
+});
