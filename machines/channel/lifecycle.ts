@@ -98,17 +98,18 @@ export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =
  * - A reorg removed the peer's commitment. We cannot rely on that commitment to confirm again before its HTLCs expire.
  * - A reorg removed a revoked zero-fee commitment. That commitment pays no fee, so it will never confirm again by
  *   itself.
+ * - A reorg removed any other revoked commitment, and HTLCs are in flight. Its fee may be too low for their deadlines.
  *
  * The result is false while the funding transaction is unconfirmed. An unconfirmed funding transaction might not even
  * exist, and then fee-bumping our commitment would be pointless.
  */
-export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean {
+export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>, hasHtlcs: boolean): boolean {
   const ending = closingStateOf(value);
   const mayBeOurs =
     value.lifecycle === 'failed' ||
     ending === 'local' ||
     (typeof ending === 'object' && 'remote' in ending) ||
-    (ending === 'revoked' && !formatRulesOf(data).hasFeerate);
+    (ending === 'revoked' && (hasHtlcs || !formatRulesOf(data).hasFeerate));
   const isUnspent = data.fundingSpend === undefined && data.foundSplices === undefined;
   return mayBeOurs && data.confirmation !== undefined && isUnspent && data.localSignatures !== undefined;
 }

@@ -51,6 +51,15 @@ describe('a thief who controls the node and every peer', { timeout: 300_000 }, (
     expect((await playTheft(THEFTS[rule])).faults).toEqual([]);
   });
 
+  it('takes no forward by a revoked commitment that a reorg leaves unconfirmed', async () => {
+    const moves: Move[] = [
+      { ...HELD, block: 0, outgoing: 'hold' },
+      { kind: 'publish', block: 0, channel: 1, which: 'dearest' },
+      { kind: 'reorg', block: 1 },
+    ];
+    expect((await playTheft({ world: 'thief', marketPerKw: 2_500, idleBlocks: 70, moves })).faults).toEqual([]);
+  });
+
   it('finds no theft in a short search', async () => {
     const corpus = new Corpus(thiefSpace(), 1);
     while (corpus.numRuns < effort('RUNNEL_THEFTS', { quick: 15, thorough: 150 })) {

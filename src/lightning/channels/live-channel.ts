@@ -259,7 +259,7 @@ export class LiveChannel {
   }
 
   get awaitsCommitment(): boolean {
-    return awaitsCommitment(this);
+    return awaitsCommitment(this, this.htlcs.size > 0);
   }
 
   /** Returns the txids of the remote commitments that conflict with our unconfirmed commitment. */

@@ -12,6 +12,7 @@ import type { Space } from '../../../src/devnet/testing/scenarios/guided.ts';
 import type { Outcome, PlayOptions } from '../../../src/devnet/testing/scenarios/play.ts';
 import type { ScenarioInput, World } from '../../../src/devnet/testing/scenarios/scenario.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
+import { MESH_POLICY } from '../../../src/devnet/testing/simulated/node.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
 import { signerRules, type Rule, type SignerPolicy } from '../../../src/features/signer/rules.ts';
@@ -97,6 +98,8 @@ async function setUp(mesh: Mesh, signer: MeshSigner, theft: Theft): Promise<Thie
   const settings = settingsOf(theft);
   mesh.chain.estimator = () => thief?.marketPerKw ?? settings.marketPerKw;
   let thief: Thief | undefined;
+  // The thief's reorgs must be shallower than the depth at which the signer relies on a spend.
+  signer.channelPolicy = () => ({ ...MESH_POLICY, reasonableDepth: 4, irrevocableDepth: 4 });
   signer.restore(undefined, 1);
   signer.start();
   await mesh.until('the signer is up', () => signer.isReady);
