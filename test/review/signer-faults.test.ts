@@ -1,3 +1,4 @@
+// @module-tag long
 /** Each test states a promise of docs/operating/signer.md, and fails as long as a thief can break it. */
 import { describe, expect, it } from 'vitest';
 import { p2wpkh } from '../../machines/commitment/scripts.ts';

@@ -1,5 +1,5 @@
 /**
- * Tries the attacks behind the policy controls of the Validating Lightning Signer project (docs/policy-controls.md in
+ * Tries the attacks behind the policy controls of the Validating Lightning Signer project (the page "Policy Controls" in
  * its repository). This file has the controls for opens and for wallet transactions. The others are in
  * signer-vls-commitments.test.ts, signer-vls-payments.test.ts and signer-vls-closes.test.ts.
  *

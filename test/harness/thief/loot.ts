@@ -104,9 +104,10 @@ export class Loot {
       for (const [outputIndex, { script, value }] of second?.outs.entries() ?? [])
         if (second && paired && equals(script, paired.script))
           yield* delayed({ txid: second.getHash(), outputIndex }, value);
+      const preimage = this.preimages.get(hexOf(output.htlc.paymentHash));
       if (!commitment.isOutgoing(output.htlc)) yield commitment.htlcClaim(output, undefined);
-      else if (!isLate || this.#blocks.waiting(outpoint) !== undefined)
-        yield commitment.htlcClaim(output, this.preimages.get(hexOf(output.htlc.paymentHash)) ?? new Uint8Array(32));
+      else if (preimage !== undefined && (!isLate || this.#blocks.waiting(outpoint) !== undefined))
+        yield commitment.htlcClaim(output, preimage);
     }
   }
 }

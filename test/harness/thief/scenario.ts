@@ -34,6 +34,8 @@ const DUST_SAT = 1_000n;
 /** Every HTLC has expired by the first number of blocks after the last move. Fees then fall, so that all is swept. */
 const [CONTESTED_BLOCKS, MAX_BLOCKS] = [90, 130];
 
+const NO_PAYMENTS = { seed: 0, numPayments: 0, numPaid: 0, journals: [], skipped: [] };
+
 /** `removedRule` shows that the search would notice a signer without that rule. */
 export async function playTheft(theft: Theft, options: PlayOptions = {}, removedRule?: Rule): Promise<Outcome> {
   const mesh = new Mesh({ seed: 'thief', nodes: [], isStrict: false, hasBlockNotices: true });
@@ -74,17 +76,16 @@ export async function playTheft(theft: Theft, options: PlayOptions = {}, removed
       [pinnedSat > 0n ? 'loss by eviction' : 'loss']: Number(lostSat - feesSat) / Number(limitsSat),
     };
     return {
-      seed: 0,
+      ...NO_PAYMENTS,
       faults,
       numSteps: theft.moves.length,
-      numPayments: 0,
-      numPaid: 0,
       simulatedMs: mesh.clock.now() - startMs,
-      journals: [],
-      skipped: [],
       guidance: { reached, closeness, moments: [], cost: 2 * sent.length + mesh.chain.height - startHeight },
       story: faults.length > 0 || options.tellsStory === true ? mesh.story() : '',
     };
+  } catch (error) {
+    const faults = [...mesh.problems, `the run was aborted: ${error instanceof Error ? error.stack : String(error)}`];
+    return { ...NO_PAYMENTS, faults, numSteps: theft.moves.length, simulatedMs: 0, story: mesh.story() };
   } finally {
     mesh.end();
   }

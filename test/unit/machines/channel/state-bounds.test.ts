@@ -256,9 +256,9 @@ describe('the close of a channel', () => {
     ['failed', { foundSplices: [] }, false],
     ['failed', { localSignatures: undefined }, false],
   ])('waits for our commitment or not in %j (%#)', (lifecycle, change, awaits) => {
-    expect(awaitsCommitment({ value: { lifecycle }, data: { confirmation: {}, localSignatures: {}, ...change } })).toBe(
-      awaits,
-    );
+    expect(
+      awaitsCommitment({ value: { lifecycle }, data: { confirmation: {}, localSignatures: {}, ...change } }, false),
+    ).toBe(awaits);
   });
 
   const raced = {
