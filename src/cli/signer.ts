@@ -20,13 +20,19 @@ import { readSignerSettings, SETTINGS_FILE } from '../daemon/signer/settings.ts'
 import { askSecret } from './ask-secret.ts';
 import { endSignal } from './signals.ts';
 
+/** The modules that the signer shares with a node name the node's settings. */
+const forSigner = (text: string): string =>
+  text.replaceAll('chain.rpc_', 'rpc_').replace('--passphrase-file', `passphrase_file in ${SETTINGS_FILE}`);
+
 /** Writes the message alone, and the stack of an error. Other fields could hold secrets. */
 const lines =
   (label: string): LogFunction =>
   (fields: string | object, message?: string) => {
     const { err } = fields as { err?: unknown };
     const cause = err instanceof Error ? `: ${err instanceof RunnelError ? err.message : err.stack}` : '';
-    console.log(`${localTimeToMs(Date.now())} ${label.padEnd(5)} ${harmless(message ?? String(fields))}${cause}`);
+    console.log(
+      `${localTimeToMs(Date.now())} ${label.padEnd(5)} ${harmless(forSigner(message ?? String(fields)))}${cause}`,
+    );
   };
 
 const logger: Logger = {
@@ -44,7 +50,9 @@ const logger: Logger = {
 function fail(error: unknown): never {
   const isMisuse = String((error as NodeJS.ErrnoException | undefined)?.code).startsWith('ERR_PARSE_ARGS');
   const isKnown = error instanceof RunnelError || isMisuse;
-  console.error(`runnel signer: ${error instanceof Error ? (isKnown ? error.message : error.stack) : String(error)}`);
+  console.error(
+    `runnel signer: ${error instanceof Error ? (isKnown ? forSigner(error.message) : error.stack) : String(error)}`,
+  );
   process.exit(isMisuse || error instanceof ConfigError ? 2 : 1);
 }
 
@@ -69,6 +77,8 @@ async function main(): Promise<void> {
 }
 
 outliveReader();
+// The clock's timers do not keep a process alive, and the signer has no socket while it waits for bitcoind.
+setInterval(() => {}, 2 ** 30);
 process.on('uncaughtException', fail).on('unhandledRejection', fail);
 await main().catch(fail);
 process.exit(0);

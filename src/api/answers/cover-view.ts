@@ -32,6 +32,8 @@ export const isWorking = ({ state, lag, lastCheck }: TowerStanding): boolean =>
   state === 'covering' && !lag && !lastCheck?.failure;
 
 export function coverOf(node: ApiNode): Cover {
+  if (node.remoteSigner !== undefined)
+    return { covered: true, uncovered: totalOf([]), text: 'The validating signer punishes breaches itself' };
   const towers = node.towers.list();
   const working = towers.filter(isWorking);
   const exposed = exposedChannels(node);

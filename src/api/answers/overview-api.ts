@@ -67,8 +67,7 @@ export function overviewOf(node: ApiNode): Overview {
     }),
     pending: { ...waiting, limboSat: sumOf(summaries.map(({ limboSat = 0n }) => limboSat)) },
     streams: streamTotals(node.streams.all()),
-    // A validating signer punishes breaches itself.
-    cover: node.remoteSigner === undefined ? coverOf(node) : undefined,
+    cover: coverOf(node),
     risk: riskView(node),
     onchain: onchainBalance(node),
     alarms: alarmsOf(node),

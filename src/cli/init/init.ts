@@ -248,7 +248,7 @@ const WORDS_ASKED = 3;
 /** Returns undefined if the person wants none. */
 async function askPassphrase({ askSecret, err }: Person): Promise<string | undefined> {
   err(
-    '\nA passphrase encrypts the seed on this disk, and the node needs it at each start.\nWhat you type is not shown. Press Enter for none.\n',
+    '\nA passphrase encrypts the seed on this disk, and is needed at each start.\nWhat you type is not shown. Press Enter for none.\n',
   );
   for (;;) {
     const passphrase = await askSecret('Passphrase: ');

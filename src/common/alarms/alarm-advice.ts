@@ -41,7 +41,7 @@ export const alarmAdvice = {
     'start the signer with `runnel signer run` on its machine, and check signer.address: while the signer is down, nobody enforces the channels on chain',
   /** The validating signer has refused a request, or would refuse a payment. */
   signer_refused:
-    'if you meant the node to do this, raise the limit in signer.toml on the machine of the signer and restart the signer; otherwise the node may be compromised: stop it, and see docs/operating/signer.md',
+    'if you meant the node to do this, change the policy in signer.toml on the machine of the signer and restart the signer; otherwise the node may be compromised: stop it, and see docs/operating/signer.md',
   /** The validating signer has raised an alarm of its own. */
   signer_alarm: 'run `runnel signer status` on the machine of the signer',
   /** PostgreSQL is unreachable or unsafe, or its log lacks records, so this daemon cannot run the node. */

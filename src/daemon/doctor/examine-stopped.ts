@@ -13,7 +13,7 @@ import { wantedChain } from '../chain-connection.ts';
 import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
 import { clusterRestartOf, DATABASE_FILE, PAIRING_FILE, towerFlagOf } from '../data-files.ts';
 import { findPortObstacle, listenersOf } from '../port-obstacle.ts';
-import { SIGNER_DATABASE_FILE } from '../signer/files.ts';
+import { SIGNER_DATABASE_FILE, signerFolder } from '../signer/files.ts';
 import { signerAccessOf } from '../signer/node-side.ts';
 import { askBitcoind, clockByBitcoind } from './clock-check.ts';
 import { checkDisk } from './disk-check.ts';
@@ -33,7 +33,9 @@ export async function examineStopped(dataDir: string, environment: Environment):
   }
   const isStandbyFolder = (environment.RUNNEL_POSTGRES_URL ?? '') !== '';
   if (towerFlag === undefined && !isStandbyFolder && !['seed', CONFIG_FILE, DATABASE_FILE, PAIRING_FILE].some(has)) {
-    const advice = 'make one with `runnel init`, or name another data folder with --datadir or RUNNEL_DIR';
+    const advice = existsSync(signerFolder(undefined))
+      ? 'this machine has a validating signer, which `runnel signer status` shows'
+      : 'make one with `runnel init`, or name another data folder with --datadir or RUNNEL_DIR';
     return checksOf({ node: failed(`there is no node in ${dataDir}`, advice) }, 'there is no node');
   }
   const disk = await checkDisk(dataDir);
@@ -82,7 +84,7 @@ function seedObstacle(config: Config): Finding | undefined {
     return failed(
       `the node cannot start: ${error.message}`,
       error instanceof ConfigError
-        ? `correct that in ${CONFIG_FILE}`
+        ? 'correct that, and start the node'
         : 'correct the passphrase, or restore the node from its 24 words',
     );
   }

@@ -125,7 +125,7 @@ async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination
     reachability: checkReachability(info),
     feeReserve: checkFeeReserve(overview),
     backup: await checkBackup(daemon),
-    towers: signer ? ok('the signer punishes breaches itself') : checkTowers(overview),
+    towers: checkTowers(overview),
     liquidity: checkLiquidity(overview, await daemon.api.receivable({}), knowsProvider(peers, config)),
   };
   return { findings, alarms: info.alarms };

@@ -111,7 +111,7 @@ export function checkSigner(signer: SignerInfo, nodeHeight: number): Finding {
 
 export function checkTowers(overview: Overview): Finding {
   const { cover } = overview;
-  if (cover?.covered === true) return ok(cover.text.replace(/^W/, 'w'));
+  if (cover?.covered === true) return ok(cover.text.replace(/^./, (first) => first.toLowerCase()));
   if (cover?.streams !== undefined)
     return warning(
       `no tower can claim the ${formatSat(cover.streams.earnedSat)} earned in stream channels`,

@@ -67,10 +67,9 @@ export function invitation({
   const { blockInterval: seconds, traffic } = options;
   const blocks = seconds === 0 ? 'without new blocks' : `with a block every ${seconds} s`;
   const payments = traffic === 0 ? '' : ` and ${traffic} random payments a second`;
+  const lessons = '  Its page Lessons plays stories step by step, such as a cheat and its punishment.\n';
   const page =
-    dashboard === undefined
-      ? ''
-      : `  Dashboard of all nodes:  ${dashboard.link}\n  Its page Lessons plays stories step by step, such as a cheat and its punishment.\n\n`;
+    dashboard === undefined ? '' : `  Dashboard of all nodes:  ${dashboard.link}\n${cluster.signer ? '' : lessons}\n`;
   const watching = tower === undefined ? '' : `  ${first} towers                   # and: ${tower.name} tower guests\n`;
   const foreign = nodes.find(({ implementation }) => implementation !== undefined);
   const own =
@@ -125,7 +124,7 @@ ${name}'s keys are in a validating signer, whose policy is signer.toml in its fo
 
   ${name} signer status ${datadir}
   kill -9 ${signer.pid}   # ${name} cannot pay or forward until you start it again:
-  ${name} signer run ${datadir}
+  ${name} signer run ${datadir}   # stop this one yourself
 `;
 }
 

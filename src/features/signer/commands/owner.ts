@@ -19,7 +19,7 @@ type Call = Parameters<LocalVerb['run']>[0];
 
 /** Sends the requests, and returns the signer's report after them. */
 export async function askSigner(folder: string, requests: readonly Request[] = []): Promise<SignerReport> {
-  const hint = 'start it with `runnel signer run`, or name its data folder with --datadir';
+  const hint = "on the signer's machine, start it with `runnel signer run`, or name its data folder with --datadir";
   const absent = new NotDoneError(exitStatus.unreachable, 'unreachable', `no signer is ready in ${folder}`, hint);
   if (!existsSync(join(folder, OWNER_FILE))) throw absent;
   const { address, signerId, secretKey } = readOwnerAccess(folder);

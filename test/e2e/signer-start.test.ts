@@ -1,0 +1,41 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../src/devnet/cluster/ports.ts';
+import { programPath } from '../../src/devnet/cluster/programs.ts';
+import { descriptorOf } from '../../src/devnet/testing/simulated/validating-signer.ts';
+import { runnelIn } from '../harness/cluster/signer.ts';
+
+it(
+  'a signer opens its encrypted seed, and keeps waiting for a bitcoind that is down',
+  { timeout: 120_000 },
+  async () => {
+    const parent = mkdtempSync(join(tmpdir(), 'runnel-signer-'));
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    const [folder, passphrase, cookie] = [join(parent, 'signer'), join(parent, 'passphrase'), join(parent, 'cookie')];
+    writeFileSync(passphrase, 'correct horse\n');
+    writeFileSync(cookie, 'user:password');
+    const terms = ['--network', 'regtest', '--descriptor', descriptorOf('owner'), '--words-out', join(parent, 'words')];
+    const chain = ['--rpc-url', `127.0.0.1:${(await freePorts(1))[0]}`, '--rpc-cookie-file', cookie];
+    const made = await runnelIn(folder, 'signer', 'init', ...terms, ...chain, '--passphrase-file', passphrase);
+    expect(made).toEqual({ status: 0, said: expect.stringContaining('seed, encrypted') });
+
+    const args = [programPath('runnel'), 'signer', 'run', '--datadir', folder];
+    const signer = spawn(process.execPath, args, { env: {}, stdio: ['ignore', 'pipe', 'inherit'] });
+    onTestFinished(() => void signer.kill('SIGKILL'));
+    let log = '';
+    signer.stdout.on('data', (chunk) => (log += String(chunk)));
+    await expect.poll(() => log, { timeout: 60_000 }).toContain('the signer is waiting for its chain backend');
+    await sleep(1_000);
+    expect(signer.exitCode).toBeNull();
+    signer.kill('SIGTERM');
+    expect(await once(signer, 'exit')).toEqual([0, null]);
+
+    writeFileSync(passphrase, 'wrong horse\n');
+    expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 1, said: expect.stringContaining('passphrase') });
+  },
+);
