@@ -20,7 +20,7 @@ const THEFTS: Readonly<Record<Rule, Theft>> = {
   spending_limit: theft([{ kind: 'offer' }]),
   fee_limit: theft([{ kind: 'spend', feeSat: 300_000 }]),
   channel_limit: theft([{ kind: 'open', feeratePerKw: 25_000, times: 5 }]),
-  forward_limit: theft([{ ...HELD, to: 2 }, { ...HELD, to: 2 }, HELD, { ...HELD, to: 2 }, HELD], { evicts: true }),
+  forward_limit: theft([{ ...HELD, times: 3 }], { evicts: true }),
   new_keys: theft([{ kind: 'open', keys: 'forgotten' }], { ending: 'nothing' }),
   same_terms: theft([{ kind: 'open', switches: true, pushSat: 450_000 }]),
   breach_delay: theft([{ kind: 'open', by: 'peer', delay: 1 }, { kind: 'forward' }]),

@@ -3,14 +3,10 @@
  * production channels, chain feed, wallet and sweeper on a database and a chain backend of its own.
  */
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { channelKeys, isOrdered, standings } from '../../../protocols/signer/messages.ts';
-import type { Answer, Request, RequestOf, Status } from '../../../protocols/signer/messages.ts';
+import type { Answer, Request, Status } from '../../../protocols/signer/messages.ts';
 import { MAX_MSAT, MAX_SATOSHIS, toMsat } from '../../../protocols/units.ts';
-import { encode } from '../../../protocols/wire/codec.ts';
-import { MAX_COMMITMENT_NUMBER } from '../../../protocols/wire/types.ts';
 import { persistentChain } from '../../bitcoin/chain/backend.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
-import { BroadcastRejectedError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
@@ -20,10 +16,9 @@ import { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { Dispatcher, TurnDiscardedError } from '../../common/runtime/dispatcher.ts';
+import { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { atOnce } from '../../common/runtime/slices.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
-import type { Turn } from '../../common/runtime/turn.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { decodeBackup } from '../../lightning/backup/backup-codec.ts';
 import { planRestore, withoutAddresses } from '../../lightning/backup/restore.ts';
@@ -31,7 +26,7 @@ import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
 import { coldScriptOf } from '../../lightning/chain/cold-payouts.ts';
 import { Funding, type FundingOptions } from '../../lightning/chain/funding.ts';
-import { nameOf, OnchainResolver } from '../../lightning/chain/onchain-resolver.ts';
+import { OnchainResolver } from '../../lightning/chain/onchain-resolver.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { SeenCommitments } from '../../lightning/chain/seen-commitments.ts';
 import { checkChannels } from '../../lightning/channels/channel-check.ts';
@@ -39,17 +34,14 @@ import { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelEffectHandlers } from '../../lightning/channels/channel-outbox.ts';
 import { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
-import { close } from './closing.ts';
-import { claimIncoming, preimage, revoke, revoked, sign, signedAgain } from './commitments.ts';
-import { NOTHING, type SignerContext } from './context.ts';
+import { claimIncoming } from './commitments.ts';
+import type { SignerContext } from './context.ts';
 import { ChannelDriver } from './driver.ts';
 import { sweepLimiter } from './enforcing.ts';
 import { Ledger } from './ledger.ts';
-import { open, ready } from './opening.ts';
 import { DESCRIPTOR_GAP } from './pairing.ts';
-import { reportOf } from './report.ts';
-import { Refusal, Rules, type Rule, type SignerPolicy } from './rules.ts';
-import { spend } from './spending.ts';
+import { RequestHandler } from './request-handler.ts';
+import { Rules, type Rule, type SignerPolicy } from './rules.ts';
 import { SignerStore } from './store.ts';
 
 export interface ValidatingSignerOptions {
@@ -79,8 +71,6 @@ export interface ValidatingSignerOptions {
 
 /** The same as in a node's wallet, which watches the signer's. */
 const WALLET_GAP = 100;
-/** A refusal stays an alarm for this long. The node cannot clear it. */
-const REFUSAL_ALARM_MS = 24 * 60 * 60_000;
 
 const ignore = (): void => {};
 
@@ -97,6 +87,7 @@ export class ValidatingSigner {
   readonly #funding: Funding;
   readonly #sweeper: Sweeper;
   readonly #resolver: OnchainResolver;
+  readonly #handler: RequestHandler;
   #hasNewBlock = false;
 
   constructor(options: ValidatingSignerOptions) {
@@ -216,6 +207,15 @@ export class ValidatingSigner {
       now,
       hasDiskSpace,
     };
+    const parts = {
+      dispatcher,
+      alarms,
+      logger,
+      funding: this.#funding,
+      tasks: this.#tasks,
+      onOpen: () => this.onStatus(),
+    };
+    this.#handler = new RequestHandler(this.context, parts);
     this.#wire();
   }
 
@@ -253,25 +253,8 @@ export class ValidatingSigner {
   }
 
   /** Resolves with an answer for each request, once all that they have changed is on disk. */
-  async answer(requests: readonly Request[], isOwner = false): Promise<Answer[]> {
-    const answers: Answer[] = [];
-    const refused = new Set<number>();
-    for (const group of groupsOf(requests)) {
-      const work = (turn: Turn): Answer[] => {
-        this.context.driver.turn = turn;
-        return group.map((request) => this.#answer(request, refused, isOwner));
-      };
-      try {
-        answers.push(...(await this.#dispatcher.inTurn(work)));
-      } catch (error) {
-        if (!(error instanceof TurnDiscardedError)) throw error;
-        answers.push(...group.map((request) => this.#refuse(request, new Refusal('channel_state', error.message))));
-        for (const request of group) if ('channelIndex' in request) refused.add(request.channelIndex);
-        // A block may have shared the turn. Let its next attempt run alone.
-        await this.#tasks.sleep(1_000);
-      }
-    }
-    return answers;
+  answer(requests: readonly Request[], isOwner = false): Promise<Answer[]> {
+    return this.#handler.answer(requests, isOwner);
   }
 
   status(): Status {
@@ -294,95 +277,6 @@ export class ValidatingSigner {
         .filter(({ code, isMild }) => !isMild && code !== 'fee_reserve_low')
         .slice(0, 20),
     };
-  }
-
-  #answer(request: Request, refused: Set<number>, isOwner: boolean): Answer {
-    const channelIndex = 'channelIndex' in request && isOrdered(request) ? request.channelIndex : undefined;
-    if (channelIndex !== undefined && refused.has(channelIndex)) return { type: 'skipped' };
-    try {
-      return { type: 'done', result: this.#perform(request, isOwner) };
-    } catch (error) {
-      // Any other error leaves the turn half done. The dispatcher would commit it after a `RunnelError`.
-      if (!(error instanceof Refusal)) throw new Error(String(error), { cause: error });
-      if (channelIndex !== undefined) refused.add(channelIndex);
-      return this.#refuse(request, error);
-    }
-  }
-
-  #perform(request: Request, isOwner: boolean): Uint8Array {
-    const { context } = this;
-    const { driver, channels } = context;
-    switch (request.type) {
-      case 'channels':
-        return encode(
-          standings,
-          [...channels.all()].map(({ data }) => data),
-        );
-      case 'keys':
-        return this.#keys(request);
-      case 'open':
-        driver.turn.afterCommit(() => this.onStatus());
-        return open(context, request);
-      case 'ready':
-        return ready(context, request);
-      case 'sign':
-        return sign(context, request);
-      case 'revoke':
-        return revoke(context, request);
-      case 'revoked':
-        return revoked(context, request);
-      case 'preimage':
-        return preimage(context, request);
-      case 'close':
-        return close(context, request);
-      case 'forceClose': {
-        const channel = channels.get(request.channelIndex);
-        if (channel !== undefined) driver.order(channel, { type: 'forceClose' });
-        return NOTHING;
-      }
-      case 'announce': {
-        const { channelIndex, shortChannelId } = request;
-        return signedAgain(driver.open(channelIndex), { type: 'sendAnnouncementSignatures', shortChannelId });
-      }
-      case 'spend':
-        this.#spend(request);
-        return NOTHING;
-      case 'report':
-        if (!isOwner) throw new Refusal('owner_only', 'only the owner may ask for the report');
-        return reportOf(context, this.alarms.list());
-    }
-  }
-
-  #keys({ channelIndex, firstPoint, numPoints }: RequestOf<'keys'>): Uint8Array {
-    if (firstPoint + numPoints > MAX_COMMITMENT_NUMBER) throw new Refusal('malformed', 'no commitment has this number');
-    const keys = this.context.channels.get(channelIndex)?.keys.channel ?? this.context.keys.channel(channelIndex);
-    const points = Array.from({ length: numPoints }, (_, offset) => keys.perCommitmentPoint(firstPoint + offset));
-    return encode(channelKeys, { publicKeys: keys.publicKeys, points });
-  }
-
-  #spend(request: RequestOf<'spend'>): void {
-    const transaction = spend(this.context, request);
-    if (transaction === undefined) return;
-    const txid = transaction.getId();
-    const failed = (error: unknown): void => {
-      this.#options.logger.warn({ txid }, `could not broadcast a payment of the wallet: ${String(error)}`);
-      // The node has no copy of the signed transaction, so one that no mempool will ever accept can be forgotten.
-      const isInvalid = error instanceof BroadcastRejectedError && !paysTooLittle(error.reason);
-      const { wallet } = this.context;
-      if (isInvalid && !error.reason.includes('non-final') && !this.#tasks.isStopped && wallet.expects(txid))
-        wallet.abandonTransaction(txid);
-    };
-    this.context.driver.turn.afterCommit(() => void this.#funding.broadcast(transaction).catch(failed));
-  }
-
-  #refuse(request: Request, { rule, message: reason }: Refusal): Answer {
-    const channel = 'channelIndex' in request ? this.context.channels.get(request.channelIndex) : undefined;
-    const where = channel === undefined ? '' : ` in channel ${nameOf(channel)}`;
-    const message = `refused the node's request \`${request.type}\`${where} by the rule ${rule}: ${reason}`;
-    // An honest node's last request can cross the signer's own force close.
-    this.alarms.raise('signer_refused', rule, { message, isMild: rule === 'channel_closed' });
-    this.#tasks.after(REFUSAL_ALARM_MS, () => this.alarms.clear('signer_refused', rule), rule);
-    return { type: 'refused', rule, reason };
   }
 
   /** On the first start, notes where the signer begins to read the chain, and restores the channels of a backup. */
@@ -465,14 +359,3 @@ const channelPolicyOf = ({ policy, depths }: ValidatingSignerOptions): ChannelPo
   reasonableDepth: defaultPolicy.reasonableDepth - 1,
   ...depths,
 });
-
-/** Splits a batch into turns. A payment from the wallet has its own turn, since the wallet learns of it at the commit. */
-function groupsOf(requests: readonly Request[]): Request[][] {
-  const groups: Request[][] = [];
-  for (const request of requests) {
-    const last = groups.at(-1);
-    if (last === undefined || request.type === 'spend' || last[0]?.type === 'spend') groups.push([request]);
-    else last.push(request);
-  }
-  return groups;
-}

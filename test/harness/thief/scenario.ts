@@ -24,7 +24,7 @@ const POLICY: SignerPolicy = {
   dailyLimitSat: 5_000n,
   dailyFeeLimitSat: 3_000n,
   dailyChannels: 2,
-  maxForwardsSat: 420_000n,
+  maxForwardsSat: 220_000n,
   maxCommitmentFeeSat: 30_000n,
   minToSelfDelay: 12,
   minDepth: 3,
@@ -115,8 +115,7 @@ async function setUp(mesh: Mesh, signer: MeshSigner, theft: Theft): Promise<Thie
   await thief.mine(1);
   await thief.open({ ...fieldsOf({ kind: 'open' }), funds: 'unconfirmed' });
   await thief.open({ ...fieldsOf({ kind: 'open' }), by: 'peer', pushSat: 450_000 });
-  await thief.play({ kind: 'forward', block: 0, sat: 400_000 });
-  await thief.play({ kind: 'forward', block: 0, from: 1, to: 0 });
+  for (const block of [0, 0]) await thief.play({ kind: 'forward', block });
   await thief.play({ kind: 'day', block: 0 });
   if (settings.isMempoolFull) await mesh.chain.setFees({ mempoolMinimum: settings.marketPerKw });
   if (Object.keys(thief.requester.reached).some((answer) => !answer.includes(' done ')))
