@@ -1,12 +1,14 @@
 // @module-tag long
 /** Each test states a promise of docs/operating/signer.md, and fails as long as a thief can break it. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { p2wpkh } from '../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../protocols/hex.ts';
 import type { Sat } from '../../protocols/units.ts';
+import { BroadcastRejectedError } from '../../src/bitcoin/chain/errors.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../src/bitcoin/wallet/transaction-builder.ts';
 import { spendRequest } from '../../src/features/signer/node/requests.ts';
 import { defaultSignerPolicy } from '../../src/features/signer/rules.ts';
+import { Funding } from '../../src/lightning/chain/funding.ts';
 import { Bench, THIEFS_ADDRESS, WALLET_SAT } from '../harness/signer/bench.ts';
 
 /** A day's limits, and far more than the sweeps of these tests cost at 4 sat/vB. */
@@ -139,6 +141,20 @@ describe('a thief on the node', { timeout: 120_000 }, () => {
     await bench.mine(20);
 
     expect(bench.mesh.chain.hasUnconfirmed || bench.context.wallet.availableForFeesSat() > 0n).toBe(true);
+  });
+
+  it('cannot stop the signer with a rejected payment that its disk then fails to delete', async () => {
+    const bench = await Bench.start();
+    const payment = bench.walletPayment([]);
+    vi.spyOn(Funding.prototype, 'broadcast').mockImplementationOnce(() => {
+      bench.signer.failCommit(1, 'storage_full');
+      return Promise.reject(new BroadcastRejectedError(payment.getId(), 'max-fee-exceeded'));
+    });
+
+    // An unhandled rejection, which would end the signer's process, fails the test run.
+    expect(await bench.spend(payment)).toBe('done');
+    expect(bench.context.wallet.expects(payment.getId())).toBe(true);
+    expect(await bench.ask({ type: 'channels' })).toBe('done');
   });
 
   it('cannot move the wallet to addresses that a restore does not find', async () => {

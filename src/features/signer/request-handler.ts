@@ -138,7 +138,10 @@ export class RequestHandler {
       if (isInvalid && !error.reason.includes('non-final') && !this.#parts.tasks.isStopped && wallet.expects(txid))
         wallet.abandonTransaction(txid);
     };
-    this.#context.driver.turn.afterCommit(() => void this.#parts.funding.broadcast(transaction).catch(failed));
+    const kept = (err: unknown): void => this.#parts.logger.error({ err, txid }, 'could not forget a rejected payment');
+    this.#context.driver.turn.afterCommit(
+      () => void this.#parts.funding.broadcast(transaction).catch(failed).catch(kept),
+    );
   }
 
   #refuse(request: Request, { rule, message: reason }: Refusal): Answer {
