@@ -50,7 +50,8 @@ export function chainCompliance(
   create: () => ChainUnderTest | Promise<ChainUnderTest>,
   { isLight = false } = {},
 ): void {
-  const [withFullNode, withoutFullNode] = [it.skipIf(isLight), it.runIf(isLight)];
+  const notForThisBackend = (_name: string, _test: () => Promise<void>): void => {};
+  const [withFullNode, withoutFullNode] = isLight ? [notForThisBackend, it] : [it, notForThisBackend];
   describe('complies with Chain', () => {
     let chain: Chain;
     let node: ChainRpc;

@@ -145,7 +145,7 @@ export class ChainPair {
         `${count} x ${kind}\n  e.g. ${first.label}\n  embedded ${show(first.embedded)}\n` +
         `  bitcoind ${show(first.bitcoind)}\n  params ${show(first.params)}`,
     );
-    if (texts.length > 0) throw new Error(`RUNNEL_DIFFERENTIAL_SEED=${seed}\n${texts.join('\n\n')}`);
+    if (texts.length > 0) throw new Error(`RUNNEL_SEED=${seed}\n${texts.join('\n\n')}`);
   }
 }
 

@@ -8,12 +8,12 @@ import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { Traffic } from '../harness/cluster/traffic.ts';
-import { effort } from '../harness/effort.ts';
+import { askedSeed, effort } from '../harness/effort.ts';
 
-/** `KILLS=…` for more, `KILL_SEED=…` for other moments. */
-const KILLS = effort('KILLS', { quick: 4, thorough: 20 });
+/** `RUNNEL_CASES=…` for more, `RUNNEL_SEED=…` for other moments. */
+const KILLS = effort({ usual: 4, thorough: 20 });
 const TIMEOUT_MS = 400_000;
-const seed = process.env.KILL_SEED ?? '1';
+const seed = askedSeed ?? '1';
 
 const edges: readonly Edge[] = [
   { opener: 0, accepter: 1, capacitySat: TRUNK_SAT },

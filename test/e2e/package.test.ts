@@ -367,10 +367,7 @@ describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, (
     rmSync(join(shop(), file));
   });
 
-  const orders = Array.from(
-    { length: effort('RUNNEL_FIXTURE_ORDERS', { quick: 1, thorough: 20 }) },
-    (_, index) => index + 1,
-  );
+  const orders = Array.from({ length: effort({ usual: 1, thorough: 20 }) }, (_, index) => index + 1);
   it.each(orders)('passes 100 tests in two workers in random order %i', async (seed) => {
     writeHundredTests(shop());
     const said = await passes(`npx vitest run hundred/ --maxWorkers=2 --sequence.shuffle --sequence.seed=${seed}`);

@@ -11,11 +11,11 @@ import { forEachLimited, waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { ApiError } from '../../src/sdk/client/client.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
-import { effort } from '../harness/effort.ts';
+import { askedSeed, effort } from '../harness/effort.ts';
 
-/** `RUNNEL_POWER_LOSSES=…` for more, `RUNNEL_POWER_SEED=…` for other moments. */
-const LOSSES = effort('RUNNEL_POWER_LOSSES', { quick: 3, thorough: 16 });
-const seed = process.env.RUNNEL_POWER_SEED ?? '1';
+/** `RUNNEL_CASES=…` for more, `RUNNEL_SEED=…` for other moments. */
+const LOSSES = effort({ usual: 3, thorough: 16 });
+const seed = askedSeed ?? '1';
 const PAYERS_A_SIDE = 5;
 /** A payer waits this long after a call that has failed. */
 const RETRY_MS = 200;

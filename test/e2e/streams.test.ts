@@ -20,7 +20,7 @@ import { buyAtRate, fetchingBuyer, leanBuyer, type Customer } from '../harness/s
 const TIMEOUT_MS = 600_000;
 const PAYERS = 20;
 const PER_SECOND = 100;
-const REQUESTS = effort('RUNNEL_STREAM_REQUESTS', { quick: 40, thorough: 2_000 });
+const REQUESTS = effort({ usual: 40, thorough: 2_000 });
 const CAPACITY_SAT = 100_000n;
 /**
  * Each channel pays some 60,000 sat, so that it is worth a closing transaction of its own. The price is odd, so that

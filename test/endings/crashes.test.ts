@@ -3,17 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { live, type FlowEnd, type Mishap } from '../harness/crashes/flow.ts';
 import { crashFlows } from '../harness/crashes/flows.ts';
-import { isThorough } from '../harness/effort.ts';
+import { askedSeed, effort } from '../harness/effort.ts';
 
 /**
  * Each ending, with a node whose process ends at one effect boundary or another of it, or whose commit fails: after the
  * restart it comes to the same end, to the satoshi, and makes no transaction twice.
  *
- * - `RUNNEL_CRASHES=all npx vitest run test/endings/crashes.test.ts` tries every boundary and every commit;
- * - `RUNNEL_CRASHES=40` as many of each flow as that, chosen from `RUNNEL_CRASHES_SEED`.
+ * `RUNNEL_CASES` sets the number of crashes in each flow. With 100000, every boundary and every commit is tried.
  */
-const CRASHES = process.env['RUNNEL_CRASHES'] ?? (isThorough ? '6' : '2');
-const SEED = process.env['RUNNEL_CRASHES_SEED'] ?? '1';
+const CRASHES = effort({ usual: 2, thorough: 6 });
+const SEED = askedSeed ?? '1';
 /** What a transaction more costs, or two. */
 const REGROUPED_SAT = 500n;
 const TIMEOUT_MS = 20 * 60_000;
@@ -21,13 +20,13 @@ const TIMEOUT_MS = 20 * 60_000;
 /** Of `count` things, some of each part of them. */
 function sample(count: number, most: number, random: Seeded): number[] {
   const all = Array.from({ length: count }, (_, index) => index + 1);
-  if (CRASHES === 'all' || count <= most) return all;
+  if (count <= most) return all;
   return Array.from({ length: most }, (_, part) =>
     random.between(Math.floor((part * count) / most) + 1, Math.floor(((part + 1) * count) / most)),
   );
 }
 
-const share = (percent: number): number => Math.max(1, Math.round((Number(CRASHES) * percent) / 100));
+const share = (percent: number): number => Math.max(1, Math.round((CRASHES * percent) / 100));
 
 describe.each(crashFlows.map((flow) => [flow.name, flow] as const))('%s', (name, flow) => {
   const random = new Seeded(`${name} ${SEED}`);
@@ -68,7 +67,7 @@ describe.each(crashFlows.map((flow) => [flow.name, flow] as const))('%s', (name,
   it(
     'comes to the same end if its process ends again and again',
     async () => {
-      const runs = CRASHES === 'all' ? 20 : share(20);
+      const runs = Math.min(20, share(20));
       for (let run = 1; run <= runs; run++) await expectSameEnd({ kind: 'crashes', random: random.fork(`run ${run}`) });
     },
     TIMEOUT_MS,

@@ -22,8 +22,8 @@ import { Bench, benchWith } from '../harness/node/bench.ts';
 import { preimage, Remote } from '../harness/node/remote.ts';
 import { BareTower } from '../harness/towers/bare-tower.ts';
 
-/** How many commitments the cheater revokes (`RUNNEL_REVOKED` for more). */
-const STATES = effort('RUNNEL_REVOKED', { quick: 400, thorough: 2_000 });
+/** How many commitments the cheater revokes (`RUNNEL_CASES` for more). */
+const STATES = effort({ usual: 400, thorough: 2_000 });
 const ANCHOR_SAT = 330n;
 
 /** A commitment of the cheater's as it had it: signed by both, with what it could go on with. */

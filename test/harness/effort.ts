@@ -4,13 +4,22 @@
  */
 export const isThorough = process.env['RUNNEL_THOROUGH'] === '1';
 
-/** How many: as the variable of that name says, if it is set. */
-export function effort(
-  variable: string,
-  { quick, thorough }: { readonly quick: number; readonly thorough: number },
-): number {
-  return Number(process.env[variable] ?? (isThorough ? thorough : quick));
+/** Replaces the fixed seed of a test that draws its cases at random. */
+export const askedSeed: string | undefined = process.env['RUNNEL_SEED'];
+
+function countOf(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  // Any other text would give a loop without a single case, which passes.
+  if (!/^[1-9][0-9]*$/.test(text)) throw new Error(`RUNNEL_CASES takes a whole number from 1 on, got "${text}"`);
+  return Number(text);
 }
+
+/** Replaces the number of cases that a test tries. */
+export const askedCases: number | undefined = countOf(process.env['RUNNEL_CASES']);
+
+/** Returns the number of cases to try. */
+export const effort = ({ usual, thorough }: { readonly usual: number; readonly thorough: number }): number =>
+  askedCases ?? (isThorough ? thorough : usual);
 
 /** Cases come in pairs and fours: a fifth of them has all kinds. */
 const SHARE = 5;
@@ -19,7 +28,7 @@ const SHARE = 5;
 export const sampled = <Case>(cases: readonly Case[]): readonly Case[] =>
   isThorough ? cases : cases.filter((_, index) => index % SHARE === 0);
 
-/** Returns the options of a case in a table. The first `count` cases are in every run, and the others are `long`. */
+/** Returns the options of a case in a table. The first `count` cases are in the quick tier, and the others in CI's. */
 export const longAfter = (count: number, index: number): { tags: string[] } => ({
   tags: index < count ? [] : ['long'],
 });

@@ -9,6 +9,7 @@ import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { forEachLimited } from '../../src/devnet/cluster/wait.ts';
 import type { Output } from '../../src/sdk/client/client.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
+import { askedCases } from '../harness/effort.ts';
 import { CoreLightning } from '../harness/foreign/core-lightning.ts';
 import { foreignPaysInvoice } from '../harness/foreign/foreign-payments.ts';
 import { ForeignWorld, type RunnelChannel } from '../harness/foreign/foreign-world.ts';
@@ -16,7 +17,7 @@ import type { Lnd } from '../harness/foreign/lnd.ts';
 import * as programs from '../harness/foreign/programs.ts';
 
 /** So many payments go each way. */
-const PAYMENTS = Number(process.env.RUNNEL_INTEROP_PAYMENTS ?? 40);
+const PAYMENTS = askedCases ?? 40;
 const AT_ONCE = 8;
 const TIMEOUT_MS = 400_000 + 2_000 * PAYMENTS;
 const PATIENCE = { timeout: 150_000, interval: 500 };

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
-import { effort } from '../harness/effort.ts';
+import { askedSeed, effort } from '../harness/effort.ts';
 import { closingWalkOf, pausedWalkOf, splicingWalkOf, walkOf, zeroConfWalkOf, type Walk } from './commands.ts';
 import { World } from './world.ts';
 
@@ -10,13 +10,12 @@ import { World } from './world.ts';
  * do: `commands.ts` has the moves, `world.ts` makes them and looks at the outcome, `invariants.ts` and `ledger.ts` say
  * what must hold after each.
  *
- * RUNNEL_MODEL_WALKS: how many walks, of up to 500 moves each (default 15, or 40 of a thorough run). RUNNEL_MODEL_SEED: another set of them
- * (default 1). A failure prints the shortest walk to it that was found, as data: it can be pasted into `regressions`
- * below as it stands.
+ * `RUNNEL_CASES` sets the number of walks. A failure prints the shortest walk to it that was found, as data: it can be
+ * pasted into `regressions` below as it stands.
  */
 const ALL_WALKS = 40;
-const WALKS = effort('RUNNEL_MODEL_WALKS', { quick: 15, thorough: ALL_WALKS });
-const SEED = Number(process.env['RUNNEL_MODEL_SEED'] ?? 1);
+const WALKS = effort({ usual: 15, thorough: ALL_WALKS });
+const SEED = Number(askedSeed ?? 1);
 const MOVES = 500;
 const CLOSING_MOVES = 80;
 
@@ -177,15 +176,12 @@ describe('walks of two honest nodes', () => {
     },
   );
 
-  it.skipIf(WALKS < ALL_WALKS)(
-    'together reach every state of the chart that honest nodes can reach',
-    { tags: 'long' },
-    () => {
+  if (WALKS >= ALL_WALKS)
+    it('together reach every state of the chart that honest nodes can reach', { tags: 'long' }, () => {
       expect(
         atomicStates()
           .filter((state) => !visited.has(state))
           .sort(),
       ).toEqual(Object.keys(unreachable).sort());
-    },
-  );
+    });
 });

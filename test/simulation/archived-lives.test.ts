@@ -9,7 +9,7 @@ import { archiveFaults, MemoryArchive } from '../harness/books/archive.ts';
 import { entriesOf } from '../harness/books/books.ts';
 import { effort } from '../harness/effort.ts';
 
-const LIVES = effort('RUNNEL_ARCHIVED_LIVES', { quick: 2, thorough: 100 });
+const LIVES = effort({ usual: 2, thorough: 100 });
 
 /** Archives the life of each honest node in three steps. Two cuts are beside a payment, where HTLCs are under way. */
 async function archiveAll({ mesh, owners }: World): Promise<string[]> {

@@ -10,11 +10,11 @@ import { ownCommitment } from '../../src/api/answers/closing/pending-api.ts';
 import { PAGE_BYTES } from '../../src/daemon/data-files.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
-import { effort } from '../harness/effort.ts';
+import { askedCases, effort } from '../harness/effort.ts';
 import { historyOfBob, type History } from '../harness/storage/history.ts';
 import { FILE_NAMES, type Files } from '../harness/storage/node-on-files.ts';
 
-const FAULTS = effort('RUNNEL_DISK_FAULTS', { quick: 60, thorough: 1_000 });
+const FAULTS = effort({ usual: 60, thorough: 1_000 });
 const SECTOR_BYTES = 512;
 
 type Outcome = 'refused' | 'repaired' | 'doubted' | 'harmless' | 'revoked by the owner' | 'revoked by itself';
@@ -270,6 +270,6 @@ it(
       if (kind === 'all files earlier') expect(outcome, refusal).not.toBe('refused');
       counts[kind] = { ...counts[kind], [outcome]: (counts[kind]?.[outcome] ?? 0) + 1 };
     }
-    if (process.env.RUNNEL_DISK_FAULTS) process.stdout.write(`${JSON.stringify(counts)}\n`);
+    if (askedCases !== undefined) process.stdout.write(`${JSON.stringify(counts)}\n`);
   },
 );

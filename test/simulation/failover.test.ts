@@ -1,6 +1,6 @@
 /**
  * A node on several machines meets each kind of failure under load, on virtual time.
- * `RUNNEL_FAULTS=1000 npx vitest run test/simulation/failover.test.ts -t soak` plays that many random faults.
+ * `RUNNEL_CASES=1000 npx vitest run test/simulation/failover.test.ts -t soak` plays that many random faults.
  */
 // @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import { moveToLog } from '../../src/features/failover/move.ts';
 import { effort } from '../harness/effort.ts';
 import { LEASE_MS, Machines, type Machine, type Moment } from '../harness/failover/machines.ts';
 
-const FAULTS = effort('RUNNEL_FAULTS', { quick: 25, thorough: 1_000 });
+const FAULTS = effort({ usual: 25, thorough: 1_000 });
 const FAULTS_PER_MESH = Math.min(FAULTS, 50);
 const MOMENTS: readonly Moment[] = ['before the append', 'before the answer', 'before the release'];
 

@@ -13,7 +13,7 @@ import { effort } from '../harness/effort.ts';
 import { applyFlips, columnsOf, drawFlip, tablesOf, type Flip } from '../harness/storage/bit-flips.ts';
 import { busyImage, meshFrom, type BusyImage, type BusyMesh } from '../harness/storage/busy-node.ts';
 
-const ROUNDS = effort('RUNNEL_FLIP_ROUNDS', { quick: 1, thorough: 20 });
+const ROUNDS = effort({ usual: 1, thorough: 20 });
 const SEED = process.env['RUNNEL_PROPERTY_SEED'] ?? '1';
 
 /** Damage in these columns looks like a missing channel or migration, so the node may refuse to start. */

@@ -18,7 +18,7 @@ import { fake } from '../harness/fakes.ts';
 import { sequenceWith } from '../harness/hostile.ts';
 
 /** So many runs take about a minute. */
-const RUNS = effort('RUNNEL_HOSTILE_LIVES', { quick: 60, thorough: 2_000 });
+const RUNS = effort({ usual: 60, thorough: 2_000 });
 const LONG = { tags: 'long', timeout: 20_000 * RUNS };
 
 const calmMarket = (): FeeMarket => new FeeMarket({ usualPerKw: 1_000, floorPercent: 50 }, new Seeded('market'));

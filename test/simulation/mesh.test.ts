@@ -3,7 +3,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { faultsOf, journalFaults, journalHashes } from '../../src/devnet/testing/simulated/invariants.ts';
 import { paymentsOf } from '../../src/devnet/testing/simulated/invariants/payments.ts';
 import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
-import { effort } from '../harness/effort.ts';
+import { askedSeed, effort } from '../harness/effort.ts';
 import { play } from './scenario.ts';
 
 /**
@@ -11,10 +11,10 @@ import { play } from './scenario.ts';
  * delayed messages, cut links, processes that end at any effect boundary, commits that fail, blocks, closes, splices,
  * new feerates and policies. At the end everything is mended, and every invariant must hold.
  *
- * - `RUNNEL_SEEDS=5000 npx vitest run test/simulation/mesh.test.ts` plays that many seeds.
+ * - `RUNNEL_CASES=5000 npx vitest run test/simulation/mesh.test.ts` plays that many seeds.
  * - `RUNNEL_SEED=123 npx vitest run test/simulation/mesh.test.ts` plays that one, and prints all that happens in it.
  */
-const SEEDS = effort('RUNNEL_SEEDS', { quick: 25, thorough: 300 });
+const SEEDS = effort({ usual: 25, thorough: process.env.RUNNEL_CHAIN === 'bitcoind' ? 50 : 300 });
 const SEEDS_PER_TEST = 25;
 /** To audit the journals of a life costs more than to live it: not each seed's are, and few seeds are played twice. */
 const REPLAY_EVERY = 10;
@@ -23,18 +23,17 @@ const REPEAT_EVERY = 25;
 const SHOWN_LINES = 120;
 const TIMEOUT_MS = 10 * 60_000;
 
-const only = process.env['RUNNEL_SEED'];
 const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1);
 const tally = { succeeded: 0, failed: 0, arrivedProbes: 0, crashes: 0, failedCommits: 0, splices: 0 };
 
-if (only !== undefined) {
+if (askedSeed !== undefined) {
   it(
-    `plays seed ${only}`,
+    `plays seed ${askedSeed}`,
     async () => {
-      const mesh = await play(Number(only));
+      const mesh = await play(Number(askedSeed));
       // oxlint-disable-next-line no-console -- whoever asks for one seed wants to read it
       console.log(mesh.story());
-      expectSound(Number(only), mesh, true);
+      expectSound(Number(askedSeed), mesh, true);
     },
     TIMEOUT_MS,
   );

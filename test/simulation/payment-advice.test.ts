@@ -7,6 +7,7 @@ import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { MESH_POLICY, type MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { PaymentError } from '../../src/lightning/payments/errors.ts';
 import { nodeApi } from '../../src/node/node-api.ts';
+import { askedCases } from '../harness/effort.ts';
 import {
   causesIn,
   COMMON_CAUSES,
@@ -18,8 +19,8 @@ import {
 } from '../harness/mesh/advice.ts';
 
 const NAMES = ['alice', 'bob', 'carol', 'dave', 'erin'];
-/** These meshes reach all of `COMMON_CAUSES`. With `RUNNEL_ADVICE_MESHES=100`, the seeds are 0 to 99. */
-const MESHES = Number(process.env.RUNNEL_ADVICE_MESHES ?? 0);
+/** These meshes reach all of `COMMON_CAUSES`. With `RUNNEL_CASES=100`, the seeds are 0 to 99. */
+const MESHES = askedCases ?? 0;
 const SEEDS = MESHES > 0 ? Array.from({ length: MESHES }, (_, seed) => seed) : [9, 16, 19, 21, 28, 31];
 const PAYMENTS_PER_MESH = 10;
 /** A payment that still fails after this much advice has met as many different causes. */

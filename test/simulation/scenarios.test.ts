@@ -15,7 +15,7 @@ import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
 import { effort } from '../harness/effort.ts';
 import { hostedMesh, LINE } from '../harness/mesh/test-meshes.ts';
 
-const SEEDS = effort('RUNNEL_SCENARIO_SEEDS', { quick: 1, thorough: 5 });
+const SEEDS = effort({ usual: 1, thorough: 5 });
 const TIMEOUT_MS = 5 * 60_000;
 const PAIR = 'topology:\n  channels: [[alice, bob]]\n';
 

@@ -7,10 +7,10 @@ import { describe, expect, it } from 'vitest';
 import { revokedNumberOf } from '../../machines/channel/resolution/spending.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
-import { effort } from '../harness/effort.ts';
+import { askedCases, effort } from '../harness/effort.ts';
 import { HOUR_MS, Laptop, MINUTE_MS } from './laptop.ts';
 
-const LIVES = effort('RUNNEL_SLEEPERS', { quick: 4, thorough: 50 });
+const LIVES = effort({ usual: 4, thorough: 50 });
 const SLEEPS = 4;
 const DURATIONS_MS = [2 * MINUTE_MS, 25 * MINUTE_MS, 3 * HOUR_MS, 9 * HOUR_MS, 24 * HOUR_MS, 60 * HOUR_MS];
 
@@ -86,7 +86,7 @@ describe('a laptop that sleeps', { timeout: 120_000 }, () => {
   );
 
   it('has slept past the expiry of HTLCs, and paid on waking, in these lives', () => {
-    if (process.env['RUNNEL_SLEEPERS'] !== undefined) process.stdout.write(`${JSON.stringify(counts)}\n`);
+    if (askedCases !== undefined) process.stdout.write(`${JSON.stringify(counts)}\n`);
     expect([counts.expiredHtlcs > 0, counts.paidOnWaking > 0]).toEqual([true, true]);
   });
 });

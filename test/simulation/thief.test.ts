@@ -62,7 +62,7 @@ describe('a thief who controls the node and every peer', { timeout: 300_000 }, (
 
   it('finds no theft in a short search', async () => {
     const corpus = new Corpus(thiefSpace(), 1);
-    while (corpus.numRuns < effort('RUNNEL_THEFTS', { quick: 15, thorough: 150 })) {
+    while (corpus.numRuns < effort({ usual: 15, thorough: 150 })) {
       const { sequence, outcome } = await corpus.step((each) => playTheft(each as Theft));
       expect(outcome.faults, JSON.stringify(sequence)).toEqual([]);
     }

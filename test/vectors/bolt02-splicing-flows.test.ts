@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
 import { decodeMessage, type Message } from '../../protocols/wire/messages.ts';
-import { boltVectors, NO_VECTORS } from '../harness/bolt-vectors.ts';
 import { addHtlc, type ChannelPair, type Party } from '../harness/channel/pair.ts';
 import {
   askToReplace,
@@ -16,6 +15,7 @@ import {
   talkAgain,
   typesIn,
 } from '../harness/channel/splices.ts';
+import { boltVectors, NO_VECTORS } from '../harness/public-vectors.ts';
 
 interface Step {
   readonly message: string;

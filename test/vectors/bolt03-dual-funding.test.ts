@@ -18,7 +18,7 @@ import {
 import { decodeWitness, encodeWitness, signsAll } from '../../machines/interactive/witnesses.ts';
 import { stepOnce, type Stepped } from '../../machines/payment/stepping.ts';
 import { hexOf } from '../../protocols/hex.ts';
-import { boltVectors, NO_VECTORS } from '../harness/bolt-vectors.ts';
+import { boltVectors, NO_VECTORS } from '../harness/public-vectors.ts';
 
 const vector = boltVectors('bolt03-dual-funding.json');
 

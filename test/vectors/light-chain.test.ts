@@ -1,9 +1,7 @@
-/** Holds the light chain against public data, which the folder in RUNNEL_BITCOIN_VECTORS has. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Holds the light chain against public data. */
 import { gunzipSync } from 'node:zlib';
 import { Block } from 'bitcoinjs-lib';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { buildFilter, filterHasAll, filterHeaderOf, filterMatches } from '../../protocols/bitcoin/block-filter.ts';
 import { hash256 } from '../../protocols/crypto/hash.ts';
 import { bytesOf, displayHash, hexOf } from '../../protocols/hex.ts';
@@ -11,12 +9,14 @@ import { askForBlock } from '../../src/bitcoin/light/blocks.ts';
 import { sampleOf } from '../../src/bitcoin/light/fee-estimator.ts';
 import { BITCOIN_NETWORKS } from '../../src/bitcoin/light/networks.ts';
 import { PeerLie, type AnswerReader, type Peer } from '../../src/bitcoin/light/peer.ts';
+import { hasVectors, NO_VECTORS, readVectors } from '../harness/public-vectors.ts';
 
 type Row = [number, string, string, string[], string, string, string];
-const folder = process.env.RUNNEL_BITCOIN_VECTORS;
-const read = (name: string): Buffer => readFileSync(join(folder ?? '', name));
+const read = (name: string): Buffer => readVectors(`bitcoin/${name}`);
 
-describe.skipIf(folder === undefined)('public vectors', () => {
+describe('public vectors', () => {
+  beforeEach(({ skip }) => skip(!hasVectors, NO_VECTORS));
+
   it('of BIP 158 have the filters that are built here', () => {
     const rows = (JSON.parse(read('bip158-blockfilters.json').toString()) as Row[]).filter((row) => row.length > 1);
     expect(rows).toHaveLength(10);

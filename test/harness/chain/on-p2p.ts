@@ -5,9 +5,9 @@
 import { beforeEach } from 'vitest';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import { effort } from '../effort.ts';
+import { isThorough } from '../effort.ts';
 
-const ONE_IN = effort('RUNNEL_P2P_EVERY', { quick: 8, thorough: 1 });
+const ONE_IN = isThorough ? 1 : 8;
 
 Mesh.usualChainBackend = 'p2p';
 

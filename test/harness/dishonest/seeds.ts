@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { faultKind, shrink } from '../../../src/devnet/testing/scenarios/search.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
-import { effort } from '../effort.ts';
+import { askedSeed, effort } from '../effort.ts';
 
 export interface Plan<Setting, Move> {
   readonly setting: Setting;
@@ -15,14 +15,10 @@ export interface Model<Setting, Move> {
   play(plan: Plan<Setting, Move>): Promise<readonly string[]>;
 }
 
-/** Shrinking plays a seed up to 200 times. */
-export const SEED_TIMEOUT_MS = 10 * 60_000;
-
-/** Returns the first `RUNNEL_SEEDS` seeds, or only `RUNNEL_SEED`. */
-export function seedsOf(counts: { readonly quick: number; readonly thorough: number }): number[] {
-  const only = process.env['RUNNEL_SEED'];
-  if (only !== undefined) return [Number(only)];
-  return Array.from({ length: effort('RUNNEL_SEEDS', counts) }, (_, index) => index + 1);
+/** Returns the first `RUNNEL_CASES` seeds, or only `RUNNEL_SEED`. */
+export function seedsOf(counts: { readonly usual: number; readonly thorough: number }): number[] {
+  if (askedSeed !== undefined) return [Number(askedSeed)];
+  return Array.from({ length: effort(counts) }, (_, index) => index + 1);
 }
 
 /** Rejects with the seed and the fewest of its moves that break the same promise. */

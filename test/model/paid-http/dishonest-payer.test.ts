@@ -6,22 +6,22 @@
 // @module-tag long
 import { afterAll, expect, it } from 'vitest';
 import { dishonestPayer } from '../../harness/dishonest/payer/life.ts';
-import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
+import { playSeed, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
 import { World } from '../../harness/dishonest/world.ts';
 
-const QUICK_SEEDS = 6;
+const USUAL_SEEDS = 6;
 /** These are the first seeds that find a total announced too early, and a cheap key that buys a dear answer. */
 const KNOWN_SEEDS = [15, 19];
-const drawn = seedsOf({ quick: QUICK_SEEDS, thorough: 300 });
-const seeds = drawn.length < QUICK_SEEDS ? drawn : [...new Set([...drawn, ...KNOWN_SEEDS])];
+const drawn = seedsOf({ usual: USUAL_SEEDS, thorough: 300 });
+const seeds = drawn.length < USUAL_SEEDS ? drawn : [...new Set([...drawn, ...KNOWN_SEEDS])];
 const tally = new Tally();
 const world = await World.start();
 const model = await dishonestPayer(world, tally);
 afterAll(() => world.mesh.stop());
 
-it.each(seeds)('the seller collects all that it gives, seed %i', (seed) => playSeed(model, seed), SEED_TIMEOUT_MS);
+it.each(seeds)('the seller collects all that it gives, seed %i', (seed) => playSeed(model, seed));
 
-it.skipIf(seeds.length < QUICK_SEEDS)(
+it.skipIf(seeds.length < USUAL_SEEDS)(
   'the seeds together reach sales on credit and by channel, announced payments, refunds and collected channels',
   () => {
     expect(tally.missing(['served on credit', 'served by channel', 'announced', 'refunded', 'collected'])).toEqual([]);

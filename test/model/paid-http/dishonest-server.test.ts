@@ -4,20 +4,20 @@
  */
 // @module-tag long
 import { afterAll, expect, it } from 'vitest';
-import { playSeed, SEED_TIMEOUT_MS, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
+import { playSeed, seedsOf, Tally } from '../../harness/dishonest/seeds.ts';
 import { dishonestServer } from '../../harness/dishonest/server/life.ts';
 import { World } from '../../harness/dishonest/world.ts';
 
-const QUICK_SEEDS = 40;
-const seeds = seedsOf({ quick: QUICK_SEEDS, thorough: 300 });
+const USUAL_SEEDS = 40;
+const seeds = seedsOf({ usual: USUAL_SEEDS, thorough: 300 });
 const tally = new Tally();
 const world = await World.start();
 const model = dishonestServer(world, tally);
 afterAll(() => world.mesh.stop());
 
-it.each(seeds)('the buyer loses no more than it has risked, seed %i', (seed) => playSeed(model, seed), SEED_TIMEOUT_MS);
+it.each(seeds)('the buyer loses no more than it has risked, seed %i', (seed) => playSeed(model, seed));
 
-it.skipIf(seeds.length < QUICK_SEEDS)(
+it.skipIf(seeds.length < USUAL_SEEDS)(
   'the seeds together reach signed totals, payments, streamed answers, refunds, overcharges and an exceeded budget',
   () => {
     expect(tally.missing(['signed', 'paid', 'flowed', 'refunded', 'overcharged', 'budget_exceeded'])).toEqual([]);

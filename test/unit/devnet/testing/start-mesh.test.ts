@@ -90,10 +90,8 @@ describe('a mesh in this process', () => {
     expect(await refusal({ channels: [unpayable] })).toMatch(/alice.*bob|pushMsat/);
   });
 
-  it.runIf(isThorough).each([20, 50])(
-    'starts with %i nodes, which all know all channels',
-    { timeout: 300_000 },
-    async (count) => {
+  if (isThorough)
+    it.each([20, 50])('starts with %i nodes, which all know all channels', { timeout: 300_000 }, async (count) => {
       const name = (index: number): string => `node${index % count}`;
       const ring = Array.from({ length: count }, (_, index) => [name(index), name(index + 1)] as const);
       const chords = ring.slice(0, count / 2).map(([from], index) => [from, name(index + count / 2)] as const);
@@ -103,8 +101,7 @@ describe('a mesh in this process', () => {
         expect(channels.filter(({ policy1, policy2 }) => policy1 && policy2)).toHaveLength(count * 1.5);
       }
       expect(await pay(mesh.node('node0'), mesh.node(name(count / 2 + 4)))).toBe('succeeded');
-    },
-  );
+    });
 });
 
 describe('the time of a mesh', () => {

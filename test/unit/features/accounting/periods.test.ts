@@ -5,7 +5,7 @@ import { planOf, scenarioSchema } from '../../../../src/devnet/testing/scenarios
 import { play } from '../../../../src/devnet/testing/scenarios/play.ts';
 import { shippedScenarios } from '../../../../src/devnet/testing/scenarios/shipped.ts';
 import { bookFaults } from '../../../harness/books/books.ts';
-import { effort } from '../../../harness/effort.ts';
+import { effort, isThorough } from '../../../harness/effort.ts';
 import { linesOf } from '../../../harness/endings/line-table.ts';
 import { nameOfLine, playLine } from '../../../harness/endings/line.ts';
 import { playPair } from '../../../harness/endings/pair.ts';
@@ -13,10 +13,10 @@ import { casesOf, closings, nameOf, type EndingCase } from '../../../harness/end
 import { expectEnding } from '../../../harness/streams/endings/books.ts';
 import { ENDINGS } from '../../../harness/streams/endings/table.ts';
 
-const SEEDS = effort('RUNNEL_BOOKS_SEEDS', { quick: 1, thorough: 10 });
-const CUTS = effort('RUNNEL_BOOKS_CUTS', { quick: 5, thorough: 20 });
+const SEEDS = effort({ usual: 1, thorough: 10 });
+const CUTS = isThorough ? 20 : 5;
 /** One in so many endings is played, counted from the last, since the first have no HTLC. */
-const EVERY = effort('RUNNEL_BOOKS_EVERY', { quick: 40, thorough: 1 });
+const EVERY = isThorough ? 1 : 40;
 
 const some = <Case>(cases: readonly Case[], every = EVERY): Case[] =>
   cases.filter((_, index) => (cases.length - 1 - index) % every === 0);

@@ -16,8 +16,8 @@ import { auditedChannel, entriesOf, linesOf, type Ends } from '../../../harness/
 import { leavesOf, mutated, rechained } from '../../../harness/audit/journal-forger.ts';
 import { effort } from '../../../harness/effort.ts';
 
-/** How many changes of each kind are tried; `RUNNEL_FORGERIES=20000` for more. */
-const CHANGES = effort('RUNNEL_FORGERIES', { quick: 100, thorough: 300 });
+/** How many changes of each kind are tried; `RUNNEL_CASES=20000` for more. */
+const CHANGES = effort({ usual: 100, thorough: 300 });
 
 interface Segment {
   readonly end: Ends[0];

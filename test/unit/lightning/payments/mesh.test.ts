@@ -7,6 +7,7 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodePayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../../protocols/onion/sphinx.ts';
+import { askedCases } from '../../../harness/effort.ts';
 import {
   FakeNet,
   fates,
@@ -126,7 +127,7 @@ describe('payments in any order, over nodes that stop at any time', () => {
   }
 
   it('settle once, on both sides alike, and every book agrees with the channels to the msat', () => {
-    const numRuns = Number(process.env['RUNNEL_RUNS'] ?? 20);
+    const numRuns = askedCases ?? 20;
     let paidTotal = 0;
     let failedTotal = 0;
     let partsTotal = 0n;

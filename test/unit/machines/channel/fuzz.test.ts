@@ -7,6 +7,7 @@ import { decodeMessage, encodeMessage, WireError, type Message } from '../../../
 import { answerTo, recover } from '../../../harness/channel/answers.ts';
 import { addHtlc, ChannelPair, confirm, FUNDING_TXID, preimageOf, type Party } from '../../../harness/channel/pair.ts';
 import { close, turnEnded } from '../../../harness/channel/states.ts';
+import { askedCases, askedSeed } from '../../../harness/effort.ts';
 
 /*
  * What a hostile peer does to genuine messages, at every message of a channel's whole life: bytes flipped, cut off,
@@ -14,10 +15,10 @@ import { close, turnEnded } from '../../../harness/channel/states.ts';
  * machine lives, what it keeps can be written and read, and unless BOLT 2 demands an end, the channel works again with
  * an honest peer.
  *
- * RUNNEL_FUZZ_MESSAGES: how many (default 800). RUNNEL_FUZZ_SEED: another set of them (default 1).
+ * `RUNNEL_CASES` sets the number of messages.
  */
-const MESSAGES = Number(process.env['RUNNEL_FUZZ_MESSAGES'] ?? 800);
-const SEED = Number(process.env['RUNNEL_FUZZ_SEED'] ?? 1);
+const MESSAGES = askedCases ?? 800;
+const SEED = Number(askedSeed ?? 1);
 
 /** Before a message arrives: the pair, who sent it, and its bytes, which are no longer on their way. */
 interface Moment {

@@ -11,6 +11,7 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { signedCommitment } from '../../../../src/lightning/channels/channel-wire.ts';
+import { askedCases } from '../../../harness/effort.ts';
 import { Bench, benches, benchWith } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
 
@@ -19,8 +20,8 @@ import { preimage, Remote } from '../../../harness/node/remote.ts';
  * 5, "HTLC Output Handling"). What is told of an HTLC that was offered must never cost more than it brings.
  */
 
-/** `RUNNEL_ORDERS` for more. */
-const SEEDS = Number(process.env['RUNNEL_ORDERS'] ?? 12);
+/** `RUNNEL_CASES` for more. */
+const SEEDS = askedCases ?? 12;
 /** One less than what is acted upon upstream. */
 const MAX_REORG = 5;
 const AMOUNT_MSAT = 20_000_000n;

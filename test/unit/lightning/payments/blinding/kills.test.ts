@@ -3,12 +3,13 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { journalFaults } from '../../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../../src/devnet/testing/simulated/node.ts';
+import { isThorough } from '../../../../harness/effort.ts';
 import { linkedMesh } from '../../../../harness/mesh/blinded.ts';
 
 /** The payer chooses between the paths of Carol and Dave, so the one that it takes is killed. */
 const VICTIMS = ['alice', 'bob', 'carol or dave', 'erin'];
 /** A node is killed at every so many of its effects. A thorough run kills it at each. */
-const STEP = process.env.RUNNEL_THOROUGH ? 1 : 6;
+const STEP = isThorough ? 1 : 6;
 
 let mesh: Mesh;
 
@@ -78,9 +79,10 @@ describe('a blinded payment between whole nodes', { timeout: 300_000 }, () => {
     );
   });
 
-  it.runIf(STEP === 1)('leaves journals that an auditor can replay', () => {
-    expect(journalFaults(mesh)).toEqual([]);
-  });
+  if (isThorough)
+    it('leaves journals that an auditor can replay', () => {
+      expect(journalFaults(mesh)).toEqual([]);
+    });
 });
 
 it('a blinded payment that no channel of the payee carries alone comes over two', { timeout: 60_000 }, async () => {

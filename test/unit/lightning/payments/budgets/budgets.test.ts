@@ -137,7 +137,7 @@ describe('the budget of a token', () => {
 });
 
 describe('payments at random, many at once, with crashes', () => {
-  const seeds = Array.from({ length: effort('RUNNEL_BUDGET_SEEDS', { quick: 12, thorough: 400 }) }, (_, seed) => seed);
+  const seeds = Array.from({ length: effort({ usual: 12, thorough: 400 }) }, (_, seed) => seed);
   it.each(seeds)('never cost more than the budget of any 24 hours, to the msat: seed %i', (seed) => {
     const random = new Seeded(`budget ${seed}`);
     const { net, alice, bob, carol } = triangle();

@@ -177,7 +177,7 @@ describe('a refund', () => {
 });
 
 describe('refunds at random, many at once, with crashes', () => {
-  const seeds = Array.from({ length: effort('RUNNEL_REFUND_SEEDS', { quick: 12, thorough: 400 }) }, (_, seed) => seed);
+  const seeds = Array.from({ length: effort({ usual: 12, thorough: 400 }) }, (_, seed) => seed);
   it.each(seeds)('never cost more than each invoice received, to the msat: seed %i', async (seed) => {
     const random = new Seeded(`refund ${seed}`);
     const { net, shop, neighbour, stranger } = street();

@@ -179,7 +179,7 @@ describe('tips', () => {
     await expect(tip(net, tipOf(net, 1n, { subject }))).rejects.toMatchObject({ code: 'records_invalid' });
   });
 
-  const seeds = Array.from({ length: effort('RUNNEL_TIP_SEEDS', { quick: 12, thorough: 400 }) }, (_, seed) => seed);
+  const seeds = Array.from({ length: effort({ usual: 12, thorough: 400 }) }, (_, seed) => seed);
   it.each(seeds)('reach each payee to the msat and once, whoever is killed: seed %i', async (seed) => {
     const random = new Seeded(`tips ${seed}`);
     const { net, listener, host, app } = podcast();
