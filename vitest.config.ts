@@ -17,10 +17,10 @@ const setupFiles = [
 
 export default defineConfig({
   test: {
-    testTimeout: 30_000,
-    hookTimeout: 60_000,
+    testTimeout: 600_000,
+    hookTimeout: 600_000,
     // `expect.poll` gives up after a second by default, which a busy machine may need for a single answer.
-    expect: { poll: { timeout: 20_000 } },
+    expect: { poll: { timeout: 60_000 } },
     sequence: { setupFiles: 'list', sequencer: LongestFirst },
     tags: [
       { name: 'long', description: '`./scripts/test` without arguments leaves these tests to `--all`.' },

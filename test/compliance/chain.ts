@@ -1,9 +1,10 @@
 /** What every implementation of `Chain` must do. */
 import { Transaction } from 'bitcoinjs-lib';
-import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { BlockRef, Chain, ChainEvent, ChainRpc } from '../../src/bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainRpcError, UnknownBlockError } from '../../src/bitcoin/chain/errors.ts';
 import { Key, output, spend, type Spendable } from '../harness/chain/fixtures.ts';
+import { eventually } from '../harness/patience.ts';
 
 export interface ChainUnderTest {
   readonly chain: Chain;
@@ -13,7 +14,6 @@ export interface ChainUnderTest {
 
 const miner = new Key(1);
 const stranger = new Key(9);
-const until = (assertion: () => unknown) => vi.waitFor(assertion, { timeout: 20_000, interval: 5 });
 
 /** Follows a chain until the test ends, and writes down what it is told: "+104 hash" and "-104 hash". */
 export function follow(chain: Chain, from: BlockRef | undefined, onEvent?: (event: ChainEvent) => Promise<void>) {
@@ -32,10 +32,10 @@ export function follow(chain: Chain, from: BlockRef | undefined, onEvent?: (even
     /** Resolves once the follower has next caught up. */
     async caughtUp(): Promise<void> {
       const before = looks;
-      await until(() => expect(looks).toBeGreaterThan(before));
+      await eventually(() => expect(looks).toBeGreaterThan(before));
     },
     async tells(...lines: readonly string[]): Promise<void> {
-      await until(() => expect(told.length >= lines.length || errors.length > 0, told.join()).toBe(true));
+      await eventually(() => expect(told.length >= lines.length || errors.length > 0, told.join()).toBe(true));
       expect(errors).toEqual([]);
       expect(told.splice(0)).toEqual(lines);
     },
@@ -62,7 +62,7 @@ export function chainCompliance(
     /** Waits until the mempool has these, which a light chain sends after its call has ended. */
     const arrival = async (...transactions: Transaction[]): Promise<void> => {
       const expected = expect.arrayContaining(transactions.map((each) => each.getId()));
-      if (isLight) await until(async () => expect(await mempool()).toEqual(expected));
+      if (isLight) await eventually(async () => expect(await mempool()).toEqual(expected));
     };
     const plus = ({ height, hash }: BlockRef): string => `+${height} ${hash}`;
     const minus = ({ height, hash }: BlockRef): string => `-${height} ${hash}`;
@@ -73,7 +73,7 @@ export function chainCompliance(
     async function mine(count = 1, key = new Key(nextKey++)): Promise<BlockRef[]> {
       const height = (await node.call('getblockcount')) as number;
       const hashes = (await node.call('generatetoaddress', [count, key.address])) as string[];
-      await until(async () => expect((await chain.tip()).hash).toBe(hashes.at(-1)));
+      await eventually(async () => expect((await chain.tip()).hash).toBe(hashes.at(-1)));
       return hashes.map((hash, i) => ({ height: height + 1 + i, hash }));
     }
 
@@ -274,7 +274,7 @@ export function chainCompliance(
 
     it('ends a follower that comes from another chain', async () => {
       const { told, errors } = follow(chain, { height: 7, hash: 'ab'.repeat(32) });
-      await until(() => expect(errors).toEqual([expect.any(UnknownBlockError)]));
+      await eventually(() => expect(errors).toEqual([expect.any(UnknownBlockError)]));
       expect(told).toEqual([]);
     });
   });

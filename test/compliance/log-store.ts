@@ -97,7 +97,7 @@ export function logStoreCompliance(open: () => Promise<readonly [LogStore, LogSt
         const outcomes = await Promise.all((race % 2 === 0 ? rivals : rivals.toReversed()).map((rival) => rival()));
         expect(outcomes.toSorted()).toEqual([false, true]);
       }
-    }, 120_000);
+    });
 
     it('prunes behind the former snapshot, but not for a former leader', async () => {
       const { store, other } = await begun();

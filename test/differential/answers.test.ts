@@ -29,13 +29,13 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     await world.pair.same('', 'invalidateblock', left);
     await world.mine(2);
     await world.sendPlan(world.paying('child', [], [unconfirmed], [], 3_000n));
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await world.pair.stop();
   });
 
-  it("give the same answers to a node's calls", { timeout: 120_000 }, async () => {
+  it("give the same answers to a node's calls", async () => {
     const { pair } = world;
     const tip = hashOf(await pair.same('tip', 'getbestblockhash'));
     const block = hashOf(await pair.same('block', 'getblockhash', pair.height - 1));
@@ -78,7 +78,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it('refuse the same calls with the same codes', { timeout: 120_000 }, async () => {
+  it('refuse the same calls with the same codes', async () => {
     const { pair, minerAddress } = world;
     const calls: [string, ...unknown[]][] = [
       ['getblock'],

@@ -12,7 +12,7 @@ import { CASES, SEED } from './size.ts';
 import { World, secondsOf } from './world.ts';
 
 describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () => {
-  it('take and refuse the same blocks', { timeout: 3_600_000 }, async () => {
+  it('take and refuse the same blocks', async () => {
     const world = await World.start(new Seeded(`${SEED}/blocks`), 1_000);
     try {
       for (let done = 0; done < CASES / 10; done++) {

@@ -22,7 +22,7 @@ describe.skipIf(bitcoind === undefined)('with a full mempool, the embedded chain
     world = await World.start(new Seeded(`${SEED}/full`), 200, { args: [`-maxmempool=${LIMIT_MB}`] });
     channels = await world.openChannels(12);
     floorSatPerKvb = await fill(world);
-  }, 300_000);
+  });
 
   afterAll(async () => {
     await world.pair.stop();
@@ -36,7 +36,7 @@ describe.skipIf(bitcoind === undefined)('with a full mempool, the embedded chain
     pair.expectSame(SEED);
   });
 
-  it('accept and refuse the same transactions near the minimum feerate', { timeout: 120_000 }, async () => {
+  it('accept and refuse the same transactions near the minimum feerate', async () => {
     const { pair, random } = world;
     const plans = Array.from({ length: 25 }, () =>
       world.paying('about the floor', [], [random.pick(world.purse)], [], someFeerate()),
@@ -48,7 +48,7 @@ describe.skipIf(bitcoind === undefined)('with a full mempool, the embedded chain
     pair.expectSame(SEED);
   });
 
-  it('take the same commitments with what their anchors pay', { timeout: 120_000 }, async () => {
+  it('take the same commitments with what their anchors pay', async () => {
     const { pair } = world;
     let taken = 0;
     let refused = 0;
@@ -91,7 +91,7 @@ describe.skipIf(bitcoind === undefined)('with a full mempool, the embedded chain
     pair.expectSame(SEED);
   });
 
-  it('lower the floor again after blocks', { timeout: 120_000 }, async () => {
+  it('lower the floor again after blocks', async () => {
     const { pair } = world;
     while (pair.chain.mempool.size > 0) await world.mine();
     pair.expectSame(SEED);

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Transaction } from 'bitcoinjs-lib';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { encodeFrame, FrameReader } from '../../protocols/bitcoin/framing.ts';
 import { INVENTORY, type BitcoinMessage } from '../../protocols/bitcoin/messages.ts';
 import { hexOf } from '../../protocols/hex.ts';
@@ -16,6 +16,7 @@ import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { anchorChild, feelessParent } from '../harness/chain/feeless.ts';
 import { Key, output, spend, TestChain } from '../harness/chain/fixtures.ts';
 import { getheaders, messagesIn, VERSION } from '../harness/chain/p2p-messages.ts';
+import { eventually } from '../harness/patience.ts';
 
 const { magic } = BITCOIN_NETWORKS.regtest;
 const UNKNOWN = '11'.repeat(32);
@@ -68,7 +69,7 @@ describe.skipIf(bitcoind === undefined)("Bitcoin's P2P protocol", () => {
     for (let height = 1; height <= chain.height; height++)
       await daemon.rpc.call('submitblock', [chain.blockHex(height)]);
     const indexed = { 'basic block filter index': { synced: true, best_block_height: chain.height } };
-    await vi.waitFor(async () => expect(await daemon.rpc.call('getindexinfo')).toEqual(indexed), 30_000);
+    await eventually(async () => expect(await daemon.rpc.call('getindexinfo')).toEqual(indexed));
     folder = mkdtempSync(join(tmpdir(), 'runnel-p2p-'));
     server = await startP2pServer(new P2pNode(chain.chain), 0, folder);
     ports = [server.port, port];

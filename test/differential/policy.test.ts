@@ -16,13 +16,13 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
 
   beforeAll(async () => {
     world = await World.start(new Seeded(`${SEED}/policy`), 400);
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await world.pair.stop();
   });
 
-  it('let the same chains of unconfirmed transactions grow', { timeout: 120_000 }, async () => {
+  it('let the same chains of unconfirmed transactions grow', async () => {
     const chain = await grown(world, world.takeCoin(), LIMIT + 2);
     // A child of any of them, and one of two chains.
     for (const coin of chain) await judged(world, 'child in a chain', [coin]);
@@ -33,7 +33,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     world.pair.expectSame(SEED);
   });
 
-  it('let the same number of children hang on one parent, with the carve-out', { timeout: 120_000 }, async () => {
+  it('let the same number of children hang on one parent, with the carve-out', async () => {
     const { pair, miner } = world;
     const outputs = Array.from({ length: 40 }, () => ({ script: miner.script, value: 50_000n }));
     const parent = signed(world.paying('wide', [], [world.takeCoin()], outputs, 5_000n));
@@ -52,7 +52,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it('have the same limit on the size of related transactions', { timeout: 120_000 }, async () => {
+  it('have the same limit on the size of related transactions', async () => {
     const { pair, miner } = world;
     let coin = world.takeCoin();
     for (const count of [600, 900, 900, 600, 100, 30]) {
@@ -69,7 +69,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it('let a replacement evict at most 100 transactions', { timeout: 120_000 }, async () => {
+  it('let a replacement evict at most 100 transactions', async () => {
     const { pair } = world;
     const heads: Coin[] = [];
     for (let i = 0; i < 5; i++) {
@@ -83,7 +83,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it('judge the same packages', { timeout: 300_000 }, async () => {
+  it('judge the same packages', async () => {
     const { pair, random } = world;
     for (let round = 0; round < CASES / 25; round++) {
       await packages(world);
@@ -94,36 +94,32 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     pair.expectSame(SEED);
   });
 
-  it(
-    'hold the same default limits of feerate and burnt money against each transaction',
-    { timeout: 120_000 },
-    async () => {
-      const { pair, miner } = world;
-      const LIMIT_SAT_PER_KVB = 10_000_000n;
-      const burnt = { script: Uint8Array.of(opcodes.OP_RETURN, 1, 1), value: 1n };
-      for (const feerate of [LIMIT_SAT_PER_KVB - 100_000n, LIMIT_SAT_PER_KVB, LIMIT_SAT_PER_KVB + 100_000n]) {
-        // The limit is held against the child alone, however little its parent pays.
-        const parent = signed(
-          world.paying('parent', [], [world.takeCoin()], [{ script: miner.script, value: 20_000n }], 1_100n),
-        );
-        const child = signed(world.paying('child', [], [coinOf(parent, 1)], [], feerate)).toHex();
-        const alone = signed(world.paying('alone', [], [world.takeCoin()], [], feerate)).toHex();
-        const burning = signed(world.paying('burning', [], [world.takeCoin()], [burnt], 2_000n)).toHex();
-        for (const limits of [[], [null, 0], [0.2], [0], [0, 0.00000001]]) {
-          const label = `${feerate} sat/kvB, ${JSON.stringify(limits)}`;
-          await pair.same(label, 'testmempoolaccept', [alone], ...limits.slice(0, 1));
-          for (const hex of [alone, burning]) await pair.same(label, 'sendrawtransaction', hex, ...limits);
-          await pair.same(label, 'submitpackage', [parent.toHex(), child], ...limits);
-          await pair.same(label, 'submitpackage', [burning], ...limits);
-        }
+  it('hold the same default limits of feerate and burnt money against each transaction', async () => {
+    const { pair, miner } = world;
+    const LIMIT_SAT_PER_KVB = 10_000_000n;
+    const burnt = { script: Uint8Array.of(opcodes.OP_RETURN, 1, 1), value: 1n };
+    for (const feerate of [LIMIT_SAT_PER_KVB - 100_000n, LIMIT_SAT_PER_KVB, LIMIT_SAT_PER_KVB + 100_000n]) {
+      // The limit is held against the child alone, however little its parent pays.
+      const parent = signed(
+        world.paying('parent', [], [world.takeCoin()], [{ script: miner.script, value: 20_000n }], 1_100n),
+      );
+      const child = signed(world.paying('child', [], [coinOf(parent, 1)], [], feerate)).toHex();
+      const alone = signed(world.paying('alone', [], [world.takeCoin()], [], feerate)).toHex();
+      const burning = signed(world.paying('burning', [], [world.takeCoin()], [burnt], 2_000n)).toHex();
+      for (const limits of [[], [null, 0], [0.2], [0], [0, 0.00000001]]) {
+        const label = `${feerate} sat/kvB, ${JSON.stringify(limits)}`;
+        await pair.same(label, 'testmempoolaccept', [alone], ...limits.slice(0, 1));
+        for (const hex of [alone, burning]) await pair.same(label, 'sendrawtransaction', hex, ...limits);
+        await pair.same(label, 'submitpackage', [parent.toHex(), child], ...limits);
+        await pair.same(label, 'submitpackage', [burning], ...limits);
       }
-      await pair.compareState('limits');
-      await world.mine();
-      pair.expectSame(SEED);
-    },
-  );
+    }
+    await pair.compareState('limits');
+    await world.mine();
+    pair.expectSame(SEED);
+  });
 
-  it('take and refuse the same kinds of script', { timeout: 120_000 }, async () => {
+  it('take and refuse the same kinds of script', async () => {
     const { pair, random, miner } = world;
     const keyed = (script: Uint8Array, ...items: Uint8Array[]): [Uint8Array, (coin: Coin) => InputPlan] => [
       p2wsh(script),

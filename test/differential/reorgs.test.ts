@@ -8,7 +8,7 @@ import { CASES, SEED } from './size.ts';
 import { World } from './world.ts';
 
 describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () => {
-  it('follow the same branch through reorgs, with the same mempool', { timeout: 3_600_000 }, async () => {
+  it('follow the same branch through reorgs, with the same mempool', async () => {
     const world = await World.start(new Seeded(`${SEED}/reorgs`), 1_000);
     const { pair } = world;
     try {

@@ -12,7 +12,7 @@ const CASES_A_STEP = 60;
 const STEPS_A_ROUND = 6;
 
 describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () => {
-  it('judge the transactions of channels and mutations of them the same', { timeout: 3_600_000 }, async () => {
+  it('judge the transactions of channels and mutations of them the same', async () => {
     const world = await World.start(new Seeded(SEED), 2_000);
     try {
       let judged = 0;

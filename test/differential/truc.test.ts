@@ -281,7 +281,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
 
   beforeAll(async () => {
     table = await Table.start();
-  }, 120_000);
+  });
   afterEach(() => table.clear());
   afterAll(() => table.pair.stop());
 
@@ -291,7 +291,7 @@ describe.skipIf(bitcoind === undefined)('the embedded chain and bitcoind', () =>
     ['ephemeral dust', DUST],
     ['blocks and reorgs', LATER],
   ])('agree on %s', (_, cases) => {
-    it.each(Object.entries(cases))('%s', { timeout: 60_000 }, async (_name, run) => {
+    it.each(Object.entries(cases))('%s', async (_name, run) => {
       await run(table);
       await table.pair.compareState('end');
       table.pair.expectSame(SEED);

@@ -119,7 +119,7 @@ function write(entries: readonly Entry[]): void {
   writeFileSync(path, titles.map(lineOf).join(''));
 }
 
-it('nothing that programs may use is gone, and all of it is listed', { timeout: 120_000 }, async () => {
+it('nothing that programs may use is gone, and all of it is listed', async () => {
   const entries = await present();
   if (process.env['RUNNEL_WRITE_DOCS'] !== undefined) write([...promised(), ...entries]);
   const [before, now] = [itemsOf(promised()), itemsOf(entries)];

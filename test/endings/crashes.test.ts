@@ -15,7 +15,6 @@ const CRASHES = effort({ usual: 2, thorough: 6 });
 const SEED = askedSeed ?? '1';
 /** What a transaction more costs, or two. */
 const REGROUPED_SAT = 500n;
-const TIMEOUT_MS = 20 * 60_000;
 
 /** Of `count` things, some of each part of them. */
 function sample(count: number, most: number, random: Seeded): number[] {
@@ -45,33 +44,21 @@ describe.each(crashFlows.map((flow) => [flow.name, flow] as const))('%s', (name,
     );
   }
 
-  it(
-    'ends without a fault if nothing crashes',
-    async () => {
-      const { faults, boundaries, commits } = await asItShouldBe();
-      expect(faults).toEqual([]);
-      expect(Math.min(boundaries, commits)).toBeGreaterThan(10);
-    },
-    TIMEOUT_MS,
-  );
+  it('ends without a fault if nothing crashes', async () => {
+    const { faults, boundaries, commits } = await asItShouldBe();
+    expect(faults).toEqual([]);
+    expect(Math.min(boundaries, commits)).toBeGreaterThan(10);
+  });
 
-  it(
-    'comes to the same end whichever effect its process ends at',
-    async () => {
-      const { boundaries } = await asItShouldBe();
-      for (const at of sample(boundaries, share(60), random)) await expectSameEnd({ kind: 'crash', at });
-    },
-    TIMEOUT_MS,
-  );
+  it('comes to the same end whichever effect its process ends at', async () => {
+    const { boundaries } = await asItShouldBe();
+    for (const at of sample(boundaries, share(60), random)) await expectSameEnd({ kind: 'crash', at });
+  });
 
-  it(
-    'comes to the same end if its process ends again and again',
-    async () => {
-      const runs = Math.min(20, share(20));
-      for (let run = 1; run <= runs; run++) await expectSameEnd({ kind: 'crashes', random: random.fork(`run ${run}`) });
-    },
-    TIMEOUT_MS,
-  );
+  it('comes to the same end if its process ends again and again', async () => {
+    const runs = Math.min(20, share(20));
+    for (let run = 1; run <= runs; run++) await expectSameEnd({ kind: 'crashes', random: random.fork(`run ${run}`) });
+  });
 
   it.each(['storage_full', 'storage_constraint'] as const)(
     'comes to the same end whichever commit fails (%s)',
@@ -79,7 +66,6 @@ describe.each(crashFlows.map((flow) => [flow.name, flow] as const))('%s', (name,
       const { commits } = await asItShouldBe();
       for (const at of sample(commits, share(10), random)) await expectSameEnd({ kind: 'failedCommit', at, failure });
     },
-    TIMEOUT_MS,
   );
 });
 

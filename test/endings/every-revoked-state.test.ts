@@ -185,7 +185,7 @@ describe(`a channel of ${STATES} revoked states`, () => {
   let channel: Lived;
   beforeAll(() => {
     channel = live(STATES);
-  }, 300_000);
+  });
 
   const claimsOf = (bench: Bench): Claim[] => bench.channelOf('alice').claims;
   const sum = (claims: readonly Claim[]): bigint => claims.reduce((total, { amountSat }) => total + amountSat, 0n);
@@ -205,7 +205,7 @@ describe(`a channel of ${STATES} revoked states`, () => {
       bench.unblock();
       expect(claimsOf(bench)).toEqual([]);
     }
-  }, 300_000);
+  });
 
   it('and if she gets her HTLC transactions in first, their outputs are his', () => {
     const { bench, revoked } = channel;
@@ -225,7 +225,7 @@ describe(`a channel of ${STATES} revoked states`, () => {
       bench.unblock();
     }
     expect(stages).toBeGreaterThan(revoked.length / 10);
-  }, 300_000);
+  });
 
   it('and a tower alone takes her balance, and all that she moves out of HTLCs', async () => {
     const tower = await BareTower.start();
@@ -250,5 +250,5 @@ describe(`a channel of ${STATES} revoked states`, () => {
     }
     expect(stages).toBeGreaterThan(chosen.length);
     expect(tower.fatal).toEqual([]);
-  }, 300_000);
+  });
 });

@@ -26,7 +26,7 @@ beforeEach(async () => {
   await mesh.outcome(payer.node.payments.pay({ invoice: invoice! }));
   await mesh.until('the payment is held', () => payee.node.payments.getInvoice(paymentHash).status === 'accepted');
   await settled(mesh, payer, payee);
-}, 60_000);
+});
 
 const walletSat = ({ node }: MeshNode): bigint => node.wallet.balance().confirmedSat;
 const payment = () => payer.node.payments.getPayment(paymentHash);

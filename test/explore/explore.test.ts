@@ -13,13 +13,13 @@ import { Explorer, firstPair, Violation } from './explorer.ts';
 import { auditFiles, stepWords } from './witness.ts';
 import { worlds, type Bounds } from './worlds.ts';
 
-describe('every state within the small bounds', { tags: 'long', timeout: 300_000 }, () => {
+describe('every state within the small bounds', { tags: 'long' }, () => {
   it.each(Object.keys(worlds))('keeps the rules in the world %s', (name) => {
     expect(new Explorer(worlds[name]!.small).run()).toBeGreaterThan(1_000);
   });
 });
 
-describe('every state of ends that sign late', { tags: 'long', timeout: 300_000 }, () => {
+describe('every state of ends that sign late', { tags: 'long' }, () => {
   it.each<[string, Bounds]>([
     ['payments', { htlcs: [2, 0], interruptions: 1 }],
     ['legacy-close', worlds['legacy-close']!.small],

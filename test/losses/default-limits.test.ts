@@ -9,7 +9,7 @@ import { meshOf } from '../harness/losses/attacks.ts';
 import { mineOnly, mineUntil } from '../harness/mesh/adversity.ts';
 import { pays } from '../harness/opening/trio.ts';
 
-describe('with the default settings', { timeout: 300_000 }, () => {
+describe('with the default settings', () => {
   it('a peer gets the preimages for at most 50,000 sat of dust before it force closes', async () => {
     const policyOf = (name: string) => (name === 'peer' ? { maxDustHtlcExposureMsat: 10n ** 12n } : {});
     const mesh = await meshOf('dust', ['peer', 'node'], { policyOf });

@@ -51,7 +51,7 @@ async function missingAfter({ mesh, accepter }: DualPair, blocks: number): Promi
   return WALLET_SAT - confirmedSat(accepter);
 }
 
-describe('our UTXO in a stalled dual funding', { timeout: 300_000 }, () => {
+describe('our UTXO in a stalled dual funding', () => {
   it.each([
     { pinFeeSat: 0n, maxSat: 500n },
     { pinFeeSat: 1_000n, maxSat: 2_200n },
@@ -123,7 +123,7 @@ describe('our UTXO in a stalled dual funding', { timeout: 300_000 }, () => {
   });
 });
 
-describe('unknown peers', { timeout: 120_000 }, () => {
+describe('unknown peers', () => {
   /** Lets the opener abort each opening once it has seen the accepter's inputs. */
   const abortAll = ({ opener }: DualPair): void =>
     rewrite(opener, (message) =>

@@ -23,7 +23,7 @@ function withholdBroadcasts({ mesh }: DualPair): void {
   for (const { node } of mesh.nodes) node.funding.broadcastDualFunding = () => {};
 }
 
-describe('a dual-funded channel', { timeout: 300_000 }, () => {
+describe('a dual-funded channel', () => {
   it.each([false, true])(
     'has the amount of the confirmed attempt, not of a larger one (after a reorg: %s)',
     async (reorgs) => {

@@ -10,7 +10,7 @@ describe.each([
   { format: 'anchors', utxosSat: [20_000n], count: 120, tags: ['long'] },
   { format: 'anchors', utxosSat: [], count: 120, tags: ['long'] },
 ])('two nodes with a $format channel and UTXOs of $utxosSat sat', ({ format, utxosSat, count, tags }) => {
-  it('settle bursts both ways, beside a large HTLC that fails in the end', { timeout: 300_000, tags }, async () => {
+  it('settle bursts both ways, beside a large HTLC that fails in the end', { tags }, async () => {
     const mesh = await meshOf('bursts', ['alice', 'bob'], { zeroFee: format === 'zero-fee' });
     const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
     await openBetween(mesh, alice, bob, 4_000_000n, 2_000_000_000n);

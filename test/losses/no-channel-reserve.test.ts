@@ -10,7 +10,7 @@ import { meshOf, withCoins } from '../harness/losses/attacks.ts';
 import { mineOnly, mineUntil, type Trial } from '../harness/mesh/adversity.ts';
 import { pays } from '../harness/opening/trio.ts';
 
-describe('a channel whose opener asks no reserve', { timeout: 120_000 }, () => {
+describe('a channel whose opener asks no reserve', () => {
   async function noReserve(zeroFee: boolean, capacitySat = 1_000_000n) {
     const mesh = await meshOf('no reserve', ['opener', 'accepter'], { zeroFee });
     const [opener, accepter] = [mesh.named('opener'), mesh.named('accepter')];

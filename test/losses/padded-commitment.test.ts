@@ -17,7 +17,7 @@ import {
 import { mineAbove, mineOnly, mineUntil } from '../harness/mesh/adversity.ts';
 import { pays } from '../harness/opening/trio.ts';
 
-const LONG = { timeout: 600_000, tags: 'long' };
+const LONG = { tags: 'long' };
 const RICH = [12_000_000n];
 /** security.md: what a large HTLC needs in each of its channels at the reserve's lowest feerate, 10 sat/vB. */
 const NEEDED_SAT = { anchors: 215_060n, 'zero-fee': 89_470n };
@@ -46,7 +46,7 @@ describe('an HTLC of 15,000,000 sat', () => {
     { format: 'anchors', way: 'forward' },
   ] as const)('as a $format $way', ({ format, way }) => {
     const neededSat = way === 'forward' ? forwardSat(format) : NEEDED_SAT[format];
-    const options = format === 'zero-fee' && way === 'payment' ? { timeout: 120_000 } : LONG;
+    const options = format === 'zero-fee' && way === 'payment' ? {} : LONG;
 
     it('is refused if the wallet lacks one sat of the stated amount', options, async () => {
       expect(await padAfterPreimage({ ...large, format, way, utxosSat: [neededSat - 1n], junk: 0 })).toBeUndefined();

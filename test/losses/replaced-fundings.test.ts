@@ -43,7 +43,7 @@ async function expectSoundRecords({ mesh, accepter }: DualPair): Promise<void> {
   expect(verifyTexts(await mesh.outcome(exportOf(accepter))).failure).toBeUndefined();
 }
 
-describe('a dual-funded channel whose earlier attempt confirms', { timeout: 300_000 }, () => {
+describe('a dual-funded channel whose earlier attempt confirms', () => {
   it.each([false, true])('is force closed, which returns our contribution (zero-fee: %s)', async (zeroFee) => {
     const pair = await replaced('deep', zeroFee);
     const { mesh, opener, accepter, first } = pair;
@@ -135,7 +135,7 @@ describe('a dual-funded channel whose earlier attempt confirms', { timeout: 300_
   });
 });
 
-describe('a locked splice whose earlier attempt confirms', { timeout: 300_000, ...LONG }, () => {
+describe('a locked splice whose earlier attempt confirms', { ...LONG }, () => {
   it("shows our balance as at risk, raises an alarm, and gets that balance from the peer's commitment", async () => {
     const trial = await pairOf('splice', false, 400_000_000n);
     const { mesh, opener, accepter } = trial;

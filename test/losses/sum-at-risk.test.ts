@@ -11,7 +11,7 @@ import { meshOf, pairOf, restart, withCoins } from '../harness/losses/attacks.ts
 import { mineAbove, mineOnly, mineUntil } from '../harness/mesh/adversity.ts';
 import { pays } from '../harness/opening/trio.ts';
 
-describe('the sum at risk', { timeout: 120_000 }, () => {
+describe('the sum at risk', () => {
   it.each(['offer', 'keysend', 'blinded', 'hold'])(
     'a node without UTXOs takes at most 250,000 sat at a time by %s',
     async (way) => {

@@ -147,30 +147,26 @@ function atomicStates(
 describe('walks of two honest nodes', () => {
   it.each(regressions)('%s', (_name, walk) => replay(walk));
 
-  it('keep every invariant, and end with each HTLC settled once and both balances right', { timeout: 0 }, () => {
+  it('keep every invariant, and end with each HTLC settled once and both balances right', () => {
     fc.assert(fc.property(walkOf(MOVES), replay), { numRuns: WALKS, seed: SEED });
   });
 
-  it(
-    'do so too where they ask for quiescence, and then agree on commitments and initiator',
-    { tags: 'long', timeout: 0 },
-    () => {
-      fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
-    },
-  );
+  it('do so too where they ask for quiescence, and then agree on commitments and initiator', { tags: 'long' }, () => {
+    fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
+  });
 
-  it('do so on every funding where they splice, replace and lock', { tags: 'long', timeout: 0 }, () => {
+  it('do so on every funding where they splice, replace and lock', { tags: 'long' }, () => {
     fc.assert(fc.property(splicingWalkOf(MOVES / 2), replay), { numRuns: WALKS, seed: SEED });
     expect(locks).toBeGreaterThan(WALKS / 2);
   });
 
-  it('do so over a zero-conf channel, whose funding comes and goes', { tags: 'long', timeout: 0 }, () => {
+  it('do so over a zero-conf channel, whose funding comes and goes', { tags: 'long' }, () => {
     fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
   });
 
   it(
     'end with a close that both know on chain, whichever side pays for it and raises its fee',
-    { tags: 'long', timeout: 0 },
+    { tags: 'long' },
     () => {
       fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
     },

@@ -76,7 +76,7 @@ function hubOf(count: number) {
   return { clock, sender, sent, content, ring, open };
 }
 
-describe("a hub's backups", { timeout: 120_000 }, () => {
+describe("a hub's backups", () => {
   it.each([200, 2_000])('cost no upload at a start, and six spaced uploads for channel %i + 1', (count) => {
     const { clock, sent, content, open } = hubOf(count);
     expect([sent.length, content.mock.calls.length]).toEqual([0, 1]);

@@ -134,7 +134,7 @@ const pathsOf = (directory: Fake, amountMsat: bigint) =>
     chooseInboundRoutes(directory, { self: SELF, amountMsat, hiding }),
   );
 
-describe("a hub's invoice", { timeout: 60_000 }, () => {
+describe("a hub's invoice", () => {
   it.each([
     ['private channels', {}],
     ['public channels', { isPublic: true }],
@@ -184,7 +184,7 @@ describe("a hub's invoice", { timeout: 60_000 }, () => {
   });
 });
 
-describe("a hub's checks", { timeout: 60_000 }, () => {
+describe("a hub's checks", () => {
   it('of risk and the fee reserve read only the channels of a forward', async () => {
     const forward =
       ({ risk, reserve, channels }: Fake) =>

@@ -7,47 +7,43 @@ import { heldForward, inject, throwsAt } from '../harness/endings/faults.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import { openDual, restartWith } from '../harness/opening/dual.ts';
 
-it.each([50, 1])(
-  'never frees the spent UTXOs of a dual-funded open (%i a turn)',
-  { timeout: 120_000 },
-  async (perTurn) => {
-    const policyOf = () => ({ minimumDepth: 1 });
-    const mesh = await Mesh.create({ seed: 'partial', nodes: ['hub', 'first', 'second'], policyOf });
-    onTestFinished(() => mesh.end());
-    const [opener, first, second] = mesh.nodes as [MeshNode, MeshNode, MeshNode];
-    for (const node of [opener, first]) await restartWith(mesh, node, { dualFunding: true });
-    await mesh.outcome(mesh.connect(opener, first));
-    await openDual({ mesh, opener, accepter: first });
-    await mesh.outcome(mesh.openChannel(opener, second, 100_000n));
-    await quiet(mesh);
-    const { feed, wallet } = opener.node;
-    const utxos = (isReserved: boolean): string[] =>
-      wallet
-        .listUnspent()
-        .flatMap(({ reserved, txid, outputIndex }) => (reserved === isReserved ? `${txid}:${outputIndex}` : []));
-    const spent = utxos(true);
-    expect(spent).not.toEqual([]);
-    const freed: string[] = [];
-    let isPeerReady = false;
-    feed.channelsPerTurn = perTurn;
-    const prepare = feed.prepare.bind(feed);
-    feed.prepare = (event, turn) => {
-      freed.push(...utxos(false).filter((utxo) => spent.includes(utxo)));
-      // The peer is faster than the hub, so its channel_ready is already there.
-      return isPeerReady && prepare(event, turn);
-    };
-    const before = JSON.stringify(channelOf(opener, first).value);
-    mesh.chain.mine(1);
-    await mesh.until('channel_ready arrives', () => JSON.stringify(channelOf(opener, first).value) !== before);
-    isPeerReady = true;
-    await mesh.everybodySees();
-    await quiet(mesh);
-    expect(channelOf(opener, first).lifecycle).toBe('normal');
-    expect(freed).toEqual([]);
-  },
-);
+it.each([50, 1])('never frees the spent UTXOs of a dual-funded open (%i a turn)', async (perTurn) => {
+  const policyOf = () => ({ minimumDepth: 1 });
+  const mesh = await Mesh.create({ seed: 'partial', nodes: ['hub', 'first', 'second'], policyOf });
+  onTestFinished(() => mesh.end());
+  const [opener, first, second] = mesh.nodes as [MeshNode, MeshNode, MeshNode];
+  for (const node of [opener, first]) await restartWith(mesh, node, { dualFunding: true });
+  await mesh.outcome(mesh.connect(opener, first));
+  await openDual({ mesh, opener, accepter: first });
+  await mesh.outcome(mesh.openChannel(opener, second, 100_000n));
+  await quiet(mesh);
+  const { feed, wallet } = opener.node;
+  const utxos = (isReserved: boolean): string[] =>
+    wallet
+      .listUnspent()
+      .flatMap(({ reserved, txid, outputIndex }) => (reserved === isReserved ? `${txid}:${outputIndex}` : []));
+  const spent = utxos(true);
+  expect(spent).not.toEqual([]);
+  const freed: string[] = [];
+  let isPeerReady = false;
+  feed.channelsPerTurn = perTurn;
+  const prepare = feed.prepare.bind(feed);
+  feed.prepare = (event, turn) => {
+    freed.push(...utxos(false).filter((utxo) => spent.includes(utxo)));
+    // The peer is faster than the hub, so its channel_ready is already there.
+    return isPeerReady && prepare(event, turn);
+  };
+  const before = JSON.stringify(channelOf(opener, first).value);
+  mesh.chain.mine(1);
+  await mesh.until('channel_ready arrives', () => JSON.stringify(channelOf(opener, first).value) !== before);
+  isPeerReady = true;
+  await mesh.everybodySees();
+  await quiet(mesh);
+  expect(channelOf(opener, first).lifecycle).toBe('normal');
+  expect(freed).toEqual([]);
+});
 
-it('invents no reorg after a crash in a block, if a channel was frozen', { timeout: 120_000 }, async () => {
+it('invents no reorg after a crash in a block, if a channel was frozen', async () => {
   const { mesh, payer, forwarder, payee, holder } = await heldForward();
   inject(forwarder, payee, throwsAt('feeEstimate'));
   await expect(tell(mesh, forwarder, payee, { type: 'feeEstimate', feeratePerKw: 300 })).rejects.toThrow(/is frozen/);

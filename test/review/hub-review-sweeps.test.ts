@@ -43,7 +43,7 @@ function hub(utxosSat: bigint[], count: number, lacksCarveOut = true, more: RigO
   return { rig, closings, bump, hasChild };
 }
 
-describe('the early CPFP transaction', { timeout: 120_000 }, () => {
+describe('the early CPFP transaction', () => {
   it.each([false, true])('does not hold up an HTLC claim (early CPFP: %s)', async (isEarly) => {
     const { rig, closings, bump, hasChild } = hub([5_000_000n], 2, isEarly);
     const [waiting, confirmed] = closings as [Closing, Closing];
@@ -94,7 +94,6 @@ it.each([
   [200, 5_000_000, 1, 30],
 ])(
   'claims the HTLCs of %i force closes at 10 sat/vB with %i sat in %i UTXOs',
-  { timeout: 240_000 },
   async (count, totalSat, numUtxos, max) => {
     const shares = (heldSat?: HeldSat, maxOutputs = 1, feeratePerKw = 5_000): Enforcement =>
       enforcement({

@@ -13,7 +13,7 @@ import { PeerManager } from '../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../src/lightning/peers/peer-store.ts';
 import { fake, notedLog } from '../harness/chain/fakes.ts';
 
-describe('a peer that moved to another port is found by its id', { timeout: 240_000 }, () => {
+describe('a peer that moved to another port is found by its id', () => {
   const addressOf = (network: Network): string => network.listenAddresses()[0] ?? '';
   const create = (name: string, options: Partial<Libp2pNetworkOptions> = {}): Network =>
     createLibp2pNetwork({
@@ -69,7 +69,7 @@ describe('a peer that moved to another port is found by its id', { timeout: 240_
       redial: (nodeId: string) => network.connect(nodeId).catch(() => {}),
       async comeBack(): Promise<void> {
         await (await started(moved)).connect(dht.nodeId, addressOf(dht));
-        await expect.poll(() => identified.has(moved.nodeId), { timeout: 60_000 }).toBe(true);
+        await expect.poll(() => identified.has(moved.nodeId)).toBe(true);
       },
       outcome: (attempt: Promise<unknown>) =>
         Promise.race([connected.promise, attempt.catch((error: Error) => error.message)]),

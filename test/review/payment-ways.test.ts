@@ -11,7 +11,7 @@ const linkOf = (...codes: (string | undefined)[]): string =>
     invoice: `bitcoin:${ADDRESS}?${codes.map((code) => `${code!.startsWith('lno') ? 'lno' : 'lightning'}=${code}`).join('&')}`,
   }).invoice;
 
-describe('ways to pay', { timeout: 90_000 }, () => {
+describe('ways to pay', () => {
   it("give a wallet app's payment its whole timeout", async () => {
     const busy = await meshOf();
     const { mesh, alice, bob } = busy;
@@ -59,7 +59,7 @@ it('does not advise a higher fee limit for a full refund', async () => {
   }
   expect((await refund(5_000n)).failure?.message).toMatch(/ask for an invoice without an amount$/);
   expect((await refund()).status).toBe('succeeded');
-}, 90_000);
+});
 
 it('does not call an archived invoice paid if its HTLCs were lost, nor show its amount to any token', async () => {
   const busy = await meshOf();
@@ -79,4 +79,4 @@ it('does not call an archived invoice paid if its HTLCs were lost, nor show its 
     'refund',
   );
   expect(refused.details).toEqual({ archived: true, paymentHash: paid.paymentHash });
-}, 90_000);
+});

@@ -38,7 +38,7 @@ async function meshOf(channels: Parameters<typeof hostedMesh>[1]['channels']) {
 const storyOf = ({ status, attempts }: Awaited<ReturnType<TestNode['pay']>>): string =>
   `${status} after ${attempts.map((each) => each.failure?.code ?? each.status).join(', ')}`;
 
-describe('a discount that has ended', { timeout: 120_000 }, () => {
+describe('a discount that has ended', () => {
   async function ended(channels: Parameters<typeof meshOf>[0], inboundFeeBaseMsat = -2_000n) {
     const world = await meshOf(channels);
     const { mesh, bob, muteBob } = world;
@@ -92,7 +92,7 @@ describe('a discount that has ended', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a fee that has risen', { timeout: 120_000 }, () => {
+describe('a fee that has risen', () => {
   it('does not cost a payment in two parts its discount', async () => {
     const { mesh, alice, bob, carol, muteBob, bill } = await meshOf([
       { from: 'alice', to: 'bob', ...HALVED },
@@ -113,7 +113,7 @@ describe('a fee that has risen', { timeout: 120_000 }, () => {
   });
 });
 
-describe('an inbound fee', { timeout: 120_000 }, () => {
+describe('an inbound fee', () => {
   const [LEAST, MOST] = [-(2 ** 31), 2 ** 31 - 1];
   it('of any size is priced alike by payments, estimates, probes, given routes and circles', async () => {
     const { mesh, alice, carol, announce, bill } = await meshOf([
@@ -196,9 +196,9 @@ it('sets a maximum HTLC for all channels while a smaller one waits for its force
   await bob.close({ channel: 'alice', force: true });
   await mesh.mine(6);
   await expect(bob.setpolicy({ htlcMaximumMsat: 500_000_000n })).resolves.toBeDefined();
-}, 120_000);
+});
 
-describe('our own payment to a peer whose blinded path begins at our node', { timeout: 120_000 }, () => {
+describe('our own payment to a peer whose blinded path begins at our node', () => {
   it('ignores that forwarding is off', async () => {
     const { mesh, bob, carol } = await meshOf([
       { from: 'alice', to: 'bob', ...HALVED },

@@ -26,7 +26,7 @@ async function line(isPrivate: boolean) {
   return { mesh, host, alice, bob, carol, set, heard, burst };
 }
 
-describe.each([false, true])('the latest policy (private: %s)', { timeout: 120_000 }, (isPrivate) => {
+describe.each([false, true])('the latest policy (private: %s)', (isPrivate) => {
   it('arrives after the node was cut off', async () => {
     const { mesh, set, heard, burst } = await line(isPrivate);
     await burst(9n);
@@ -84,5 +84,4 @@ it.each(['on', 'off'] as const)(
     const payment = await alice.keysend({ nodeId: carol.nodeId, amountMsat: 1_000_000n });
     expect(payment.failure?.message ?? payment.status).toBe('succeeded');
   },
-  120_000,
 );

@@ -16,7 +16,7 @@ async function withDeposit(amountSat: bigint) {
   return { ...world, outpoint };
 }
 
-describe('UTXOs', { timeout: 120_000 }, () => {
+describe('UTXOs', () => {
   it('that are frozen stay through consolidation, splices, withdrawals and a force close with an HTLC', async () => {
     const { mesh, alice, bob, outpoint } = await withDeposit(900_000n);
     await alice.freezeutxo({ utxos: [outpoint] });
@@ -89,7 +89,7 @@ describe('UTXOs', { timeout: 120_000 }, () => {
   });
 });
 
-describe('the terms of an invoice', { timeout: 120_000 }, () => {
+describe('the terms of an invoice', () => {
   it('may have the least and the largest final CLTV delta, plain, blinded, AMP and held', async () => {
     const { mesh, alice, dave } = await diamond();
     const seen: string[] = [];
@@ -139,4 +139,4 @@ it('gives no hint about --min-ppm for a refused HTLC limit', async () => {
   const { bob } = await diamond();
   const error = await bob.setpolicy({ htlcMaximumMsat: 0n }).catch((thrown: { hint?: string }) => thrown);
   expect((error as { hint?: string }).hint ?? '').not.toContain('--min-ppm');
-}, 120_000);
+});

@@ -44,7 +44,7 @@ async function diamond() {
   return { mesh, alice, bob, carol, dave, archive, interrupt };
 }
 
-describe.each(['crash', 'stop', 'revert'])('after a %s', { timeout: 120_000 }, (how) => {
+describe.each(['crash', 'stop', 'revert'])('after a %s', (how) => {
   it('frozen UTXOs and policies are kept', async () => {
     const { mesh, alice, bob, interrupt } = await diamond();
     const { txid } = await mesh.faucet(bob, 77_000n);
@@ -107,7 +107,7 @@ describe.each(['crash', 'stop', 'revert'])('after a %s', { timeout: 120_000 }, (
   });
 });
 
-describe('the archive', { timeout: 120_000 }, () => {
+describe('the archive', () => {
   it('takes AMP receipts with their HTLCs, and no invoice is paid twice', async () => {
     const { mesh, alice, dave, archive } = await diamond();
     const { invoice, paymentHash } = await dave.invoice({ amountMsat, amp: true, label: 'coffee' });

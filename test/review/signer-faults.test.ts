@@ -29,7 +29,7 @@ async function paddedBait(bench: Bench, padding = 482): Promise<void> {
   await bait(bench, await bench.open({ by: 'peer', fundingSatoshis: 10_000_000n }, 1), 9_000_000n, padding);
 }
 
-describe('a thief on the node', { timeout: 120_000 }, () => {
+describe('a thief on the node', () => {
   it('cannot open a channel again after the signer has dropped it to make room', async () => {
     const bench = await Bench.start();
     const ours = await bench.open({ by: 'node', fundingSatoshis: 5_000_000n });

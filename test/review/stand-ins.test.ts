@@ -295,7 +295,7 @@ describe('a mesh with a graph', () => {
 });
 
 describe('a payer', () => {
-  it('pays over a live LSP that has lost four peers, without a graph', { timeout: 100_000 }, async () => {
+  it('pays over a live LSP that has lost four peers, without a graph', async () => {
     const peers = ['p0', 'p1', 'p2', 'p3', 'p4'];
     const toLsp = peers.map((from) => ({
       from,

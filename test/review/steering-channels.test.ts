@@ -14,7 +14,7 @@ const outcome = (work: Promise<{ status: string; failure?: { message: string } |
     (error: Error) => error.message,
   );
 
-describe('controls', { timeout: 120_000 }, () => {
+describe('controls', () => {
   it('rebalance into and out of a channel at each block of its splice', async () => {
     const { mesh, alice, carol } = await diamond();
     await alice.spliceOut({ channel: 'carol', amountSat: 50_000n });

@@ -29,7 +29,7 @@ it('keeps the reserve of a held HTLC from a freeze, a chosen withdrawal, splice 
   await state(alice.withdraw({ address: ADDRESS, all: true, utxos: await all() }));
   await mesh.faucet(alice, 500_000n);
   await state(alice.open({ nodeId: dave.nodeId, all: true }));
-}, 90_000);
+});
 
 it('refuses the onion of a failed attempt of a rebalance over a channel that is not allowed', async () => {
   const mesh = await Mesh.create({ seed: 'stale onion', nodes: ['alice', 'bob'], isStrict: false });
@@ -78,4 +78,4 @@ it('refuses the onion of a failed attempt of a rebalance over a channel that is 
   expect(preimage).toBeUndefined();
   expect(status).not.toBe('succeeded');
   expect(changes.filter((msat) => msat > 0n)).toEqual([]);
-}, 90_000);
+});

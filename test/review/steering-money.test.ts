@@ -14,7 +14,7 @@ const amountMsat = 1_000_000n;
 const timesPaid = async (node: TestNode) => (await node.invoices({ status: 'paid' })).total;
 const ignore = (): undefined => undefined;
 
-describe('an AMP invoice', { timeout: 90_000 }, () => {
+describe('an AMP invoice', () => {
   it('is not paid again by a plain call after an --again payment has failed', async () => {
     const { alice, dave } = await diamond();
     const { invoice } = await dave.invoice({ amountMsat, amp: true });
@@ -59,7 +59,7 @@ describe('an AMP invoice', { timeout: 90_000 }, () => {
   });
 });
 
-describe('a given route', { timeout: 90_000 }, () => {
+describe('a given route', () => {
   it('with a wrong CLTV delta does not spoil the routes of other payments', async () => {
     const { alice, dave, routesOf } = await diamond();
     const app = await payerWithBudget(alice, 5n);
@@ -99,7 +99,7 @@ describe('a given route', { timeout: 90_000 }, () => {
   });
 });
 
-describe('a rebalance', { timeout: 90_000 }, () => {
+describe('a rebalance', () => {
   it('is in the list that the command line names after a lost answer', async () => {
     const { alice } = await diamond();
     expect((await alice.rebalance({ amountMsat, from: 'bob' })).status).toBe('succeeded');

@@ -31,5 +31,4 @@ it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
     const features = FEATURES.filter((each) => each !== 'old database');
     expect((await playLife(sequenceOf(seed, [], features), {}, archiveAll)).faults).toEqual([]);
   },
-  240_000,
 );

@@ -10,7 +10,6 @@ import type { Stage } from '../../src/devnet/testing/scenarios/step.ts';
 import type { MeshChain } from '../../src/devnet/testing/simulated/chain.ts';
 import { Conduct } from '../../src/devnet/testing/simulated/conduct.ts';
 
-const TIMEOUT_MS = 5 * 60_000;
 const PEER = '02'.padEnd(66, 'b');
 
 describe("a node's conduct", () => {
@@ -72,7 +71,7 @@ describe("a node's conduct", () => {
   });
 });
 
-describe('a scenario', { timeout: TIMEOUT_MS }, () => {
+describe('a scenario', () => {
   async function faultsWith(harm: (stage: Stage) => void, fields: Partial<ScenarioInput>): Promise<readonly string[]> {
     const scenario = scenarioOf({
       topology: { channels: [['alice', 'bob']] },

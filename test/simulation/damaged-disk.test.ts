@@ -23,7 +23,7 @@ let history: History;
 /** The last trial's start has thrown this. */
 let refusal = '';
 
-beforeAll(async () => void (history = await historyOfBob()), 120_000);
+beforeAll(async () => void (history = await historyOfBob()));
 afterAll(() => {
   history.bob.remove();
   history.mesh.end();
@@ -111,7 +111,7 @@ function withoutJournalPage(order: 'ASC' | 'DESC'): Files {
   return { ...stopped, 'runnel.db': file };
 }
 
-describe('a node whose files are not the latest', { timeout: 60_000 }, () => {
+describe('a node whose files are not the latest', () => {
   const { killed, log } = { killed: () => history.latest.killed, log: () => history.latest.killed['runnel.db-wal']! };
 
   it.each<[string, () => Files, RegExp]>([
@@ -171,7 +171,7 @@ describe('a node whose files are not the latest', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a node whose files are the latest', { timeout: 60_000 }, () => {
+describe('a node whose files are the latest', () => {
   it('has no doubt after a clean stop', async () => {
     await start(history.latest.stopped);
     expect(channels().map(hasBroadcast)).toEqual([true, false]);
@@ -230,46 +230,42 @@ describe('a node whose files are the latest', { timeout: 60_000 }, () => {
   });
 });
 
-it(
-  `broadcasts no revoked commitment after ${FAULTS} random faults, unless \`last-commit\` is old too`,
-  { timeout: 900_000 },
-  async () => {
-    const { earlier, latest, foreign } = history;
-    const counts: Record<string, Partial<Record<Outcome, number>>> = {};
-    for (let seed = 1; seed <= FAULTS; seed++) {
-      const random = new Seeded(`disk ${seed}`);
-      const files = { ...random.pick([latest.killed, latest.stopped]) };
-      const name = random.pick(
-        ([...FILE_NAMES, 'runnel.db', 'runnel.db'] as const).filter((each) => files[each]?.length),
-      );
-      const bytes = files[name]!;
-      const at = random.below(bytes.length);
-      const sector = at - (at % SECTOR_BYTES);
-      const copy = random.pick([...earlier.running, earlier.stopped]);
-      const kind = random.pick([
-        'flipped bit',
-        'flipped bit',
-        'zeroed sector',
-        'lost file',
-        'foreign file',
-        'some files earlier',
-        'all files earlier',
-      ]);
-      if (kind === 'flipped bit') files[name] = flipped(bytes, [at], random.below(8));
-      if (kind === 'zeroed sector')
-        files[name] = Buffer.from(bytes).fill(0, sector, Math.min(sector + SECTOR_BYTES, bytes.length));
-      if (kind === 'lost file') files[name] = undefined;
-      if (kind === 'foreign file') files[name] = foreign[name];
-      if (kind === 'some files earlier')
-        for (const each of random.shuffled(FILE_NAMES).slice(random.between(1, 2))) files[each] = copy[each];
-      const outcome = await trial(kind === 'all files earlier' ? copy : files);
-      const isNoteOld = kind === 'all files earlier' || files['last-commit'] === copy['last-commit'];
-      if (!isNoteOld) expect(outcome, `seed ${seed}: ${kind}, ${name}`).not.toMatch(/revoked/);
-      if (copy !== earlier.stopped) expect(outcome, `seed ${seed}: ${kind}, ${name}`).not.toBe('revoked by itself');
-      // A whole copy is what a crash at that moment would have left.
-      if (kind === 'all files earlier') expect(outcome, refusal).not.toBe('refused');
-      counts[kind] = { ...counts[kind], [outcome]: (counts[kind]?.[outcome] ?? 0) + 1 };
-    }
-    if (askedCases !== undefined) process.stdout.write(`${JSON.stringify(counts)}\n`);
-  },
-);
+it(`broadcasts no revoked commitment after ${FAULTS} random faults, unless \`last-commit\` is old too`, async () => {
+  const { earlier, latest, foreign } = history;
+  const counts: Record<string, Partial<Record<Outcome, number>>> = {};
+  for (let seed = 1; seed <= FAULTS; seed++) {
+    const random = new Seeded(`disk ${seed}`);
+    const files = { ...random.pick([latest.killed, latest.stopped]) };
+    const name = random.pick(
+      ([...FILE_NAMES, 'runnel.db', 'runnel.db'] as const).filter((each) => files[each]?.length),
+    );
+    const bytes = files[name]!;
+    const at = random.below(bytes.length);
+    const sector = at - (at % SECTOR_BYTES);
+    const copy = random.pick([...earlier.running, earlier.stopped]);
+    const kind = random.pick([
+      'flipped bit',
+      'flipped bit',
+      'zeroed sector',
+      'lost file',
+      'foreign file',
+      'some files earlier',
+      'all files earlier',
+    ]);
+    if (kind === 'flipped bit') files[name] = flipped(bytes, [at], random.below(8));
+    if (kind === 'zeroed sector')
+      files[name] = Buffer.from(bytes).fill(0, sector, Math.min(sector + SECTOR_BYTES, bytes.length));
+    if (kind === 'lost file') files[name] = undefined;
+    if (kind === 'foreign file') files[name] = foreign[name];
+    if (kind === 'some files earlier')
+      for (const each of random.shuffled(FILE_NAMES).slice(random.between(1, 2))) files[each] = copy[each];
+    const outcome = await trial(kind === 'all files earlier' ? copy : files);
+    const isNoteOld = kind === 'all files earlier' || files['last-commit'] === copy['last-commit'];
+    if (!isNoteOld) expect(outcome, `seed ${seed}: ${kind}, ${name}`).not.toMatch(/revoked/);
+    if (copy !== earlier.stopped) expect(outcome, `seed ${seed}: ${kind}, ${name}`).not.toBe('revoked by itself');
+    // A whole copy is what a crash at that moment would have left.
+    if (kind === 'all files earlier') expect(outcome, refusal).not.toBe('refused');
+    counts[kind] = { ...counts[kind], [outcome]: (counts[kind]?.[outcome] ?? 0) + 1 };
+  }
+  if (askedCases !== undefined) process.stdout.write(`${JSON.stringify(counts)}\n`);
+});

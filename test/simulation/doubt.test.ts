@@ -31,36 +31,31 @@ it.each([
     expect(outcome.tolerated, outcome.story).toEqual(tolerated);
     expect(outcome.story).toMatch(told);
   },
-  60_000,
 );
 
-it.each(['peer', 'tower'])(
-  'ends the doubt after a crash when the %s agrees',
-  async (witness) => {
-    const mesh = await Mesh.create({ seed: 'doubt', nodes: ['alice', 'bob'] });
-    onTestFinished(() => mesh.end());
-    const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
-    await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
-    await mesh.runFor(1_000);
-    await mesh.mine(6);
-    await mesh.runFor(1_000);
-    if (witness === 'tower') {
-      const tower = await MeshTower.create(mesh, 'tower', 100);
-      await mesh.outcome(alice.node.towers.add({ address: tower.ownAddress, isOwn: true, name: tower.name }));
-    }
-    await mesh.outcome(mesh.pay(alice, bob, 1_000_000n));
-    await mesh.runFor(5_000);
-    for (const node of [alice, bob]) node.crash();
-    alice.start();
-    await mesh.until('alice is up', () => alice.isReady);
-    expect(alice.node.unverifiedChannels.stateOf({ index: 0 })).toBe(witness === 'tower' ? 'trusted' : 'unconfirmed');
-    bob.start();
-    await mesh.runFor(10_000);
-    expect(alice.node.unverifiedChannels.stateOf({ index: 0 })).toBe('trusted');
-    expect([alice.node.channels.nextIndex > 1_000, mesh.problems]).toEqual([true, []]);
-  },
-  60_000,
-);
+it.each(['peer', 'tower'])('ends the doubt after a crash when the %s agrees', async (witness) => {
+  const mesh = await Mesh.create({ seed: 'doubt', nodes: ['alice', 'bob'] });
+  onTestFinished(() => mesh.end());
+  const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
+  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
+  await mesh.runFor(1_000);
+  await mesh.mine(6);
+  await mesh.runFor(1_000);
+  if (witness === 'tower') {
+    const tower = await MeshTower.create(mesh, 'tower', 100);
+    await mesh.outcome(alice.node.towers.add({ address: tower.ownAddress, isOwn: true, name: tower.name }));
+  }
+  await mesh.outcome(mesh.pay(alice, bob, 1_000_000n));
+  await mesh.runFor(5_000);
+  for (const node of [alice, bob]) node.crash();
+  alice.start();
+  await mesh.until('alice is up', () => alice.isReady);
+  expect(alice.node.unverifiedChannels.stateOf({ index: 0 })).toBe(witness === 'tower' ? 'trusted' : 'unconfirmed');
+  bob.start();
+  await mesh.runFor(10_000);
+  expect(alice.node.unverifiedChannels.stateOf({ index: 0 })).toBe('trusted');
+  expect([alice.node.channels.nextIndex > 1_000, mesh.problems]).toEqual([true, []]);
+});
 
 /** Alice has 1,000,000 sat in a channel with Bob, who holds her payment. */
 async function withHeldPayment(amountMsat: bigint) {
@@ -104,7 +99,7 @@ it('takes a large payment of its own to the chain after a crash', async () => {
   await restart();
   await expire();
   expect(hasBroadcast()).toBe(true);
-}, 60_000);
+});
 
 it('takes no tower for a witness that has learnt the state from the copy in doubt', async () => {
   const { mesh, alice, bob, paymentHash, restart, expire, hasBroadcast } = await withHeldPayment(1_000_000n);
@@ -120,7 +115,7 @@ it('takes no tower for a witness that has learnt the state from the copy in doub
   await restart();
   await expire();
   expect([hasBroadcast(), alice.node.unverifiedChannels.stateOf({ index: 0 })]).toEqual([false, 'unconfirmed']);
-}, 60_000);
+});
 
 it("ends the alarm about a withheld commitment when a block has the peer's", async () => {
   const { mesh, alice, bob, restart, expire, alarms } = await withHeldPayment(1_000_000n);
@@ -138,4 +133,4 @@ it("ends the alarm about a withheld commitment when a block has the peer's", asy
   await mesh.runFor(1_000);
   expect(alice.node.channels.get(0)?.lifecycle).toBe('closing');
   expect(alarms()).not.toContain('state_unconfirmed');
-}, 60_000);
+});

@@ -36,7 +36,7 @@ const handOver = ({ failover }: Machine): Promise<string> => site.mesh.outcome(f
 const replaceBy = (machine: Machine): Promise<unknown> =>
   site.mesh.outcome(moveToLog(machine.host(), machine.folder.database!, { replace: true }));
 
-describe('a log that was rolled back', { timeout: 120_000 }, () => {
+describe('a log that was rolled back', () => {
   async function rollBack(seed: string): Promise<Machine> {
     const [first] = await start(seed, 1);
     const backup = site.log.backup();
@@ -85,7 +85,7 @@ describe('a log that was rolled back', { timeout: 120_000 }, () => {
   });
 });
 
-describe("damage on the leader's disk", { timeout: 120_000 }, () => {
+describe("damage on the leader's disk", () => {
   const damage = ({ folder }: Machine): unknown =>
     folder.database!.run("UPDATE invoices SET description = 'damaged' WHERE description = 'sound'");
   const isSound = ({ folder }: Machine): boolean =>
@@ -145,7 +145,7 @@ describe("damage on the leader's disk", { timeout: 120_000 }, () => {
   });
 });
 
-describe('a standby that could not run the node', { timeout: 120_000 }, () => {
+describe('a standby that could not run the node', () => {
   it('says that it lacks its chain, and takes over only when it has one', async () => {
     const [leader, standby] = await start('chain', 2);
     standby.chainProblem = 'no chain';
@@ -176,7 +176,7 @@ describe('a standby that could not run the node', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a leader that loses its disk while it archives', { timeout: 120_000 }, () => {
+describe('a leader that loses its disk while it archives', () => {
   it('leaves the deleted records to its successor, which replicates them', async () => {
     const replica = new MemoryArchive();
     site = await Machines.create('archive', 2, (made) => {

@@ -49,7 +49,7 @@ async function opensDespiteLoss(opener: string, moment: Moment, write: number): 
   }
 }
 
-describe.each(['alice', 'bob'])('a dual funding that %s begins', { timeout: 120_000 }, (opener) => {
+describe.each(['alice', 'bob'])('a dual funding that %s begins', (opener) => {
   it.each(MOMENTS)('opens on the standby or frees all coins, if the leader is lost %s', async (moment) => {
     const outcomes: boolean[] = [];
     for (let write = 1; ; write++) {

@@ -98,7 +98,7 @@ async function withExpiredHtlc({ isOld }: { isOld: boolean }): Promise<Machine> 
   return leader;
 }
 
-describe('a node on several machines', { timeout: 120_000 }, () => {
+describe('a node on several machines', () => {
   it.each(MOMENTS)('loses nothing when the leader and its disk are lost %s', async (moment) => {
     await busy(moment);
     for (let round = 0; round < 3; round++) {
@@ -310,7 +310,7 @@ describe('a node on several machines', { timeout: 120_000 }, () => {
   });
 });
 
-describe('the checks of failover', { timeout: 120_000 }, () => {
+describe('the checks of failover', () => {
   it('find a fault if the gate is removed', async () => {
     const leader = await busy('late', 2, (made) => (made.hasGate = false));
     await wakeLate(leader);
@@ -326,7 +326,7 @@ describe('the checks of failover', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a soak', { timeout: 600_000 }, () => {
+describe('a soak', () => {
   const meshes = Array.from({ length: Math.ceil(FAULTS / FAULTS_PER_MESH) }, (_, index) => index + 1);
 
   it.each(meshes)(`loses nothing in ${FAULTS_PER_MESH} faults (seed %i)`, async (seed) => {

@@ -21,7 +21,7 @@ const VITAL = ['channels.channel_index', 'channels.ended', 'last_commit.channels
 const isVital = ({ table, column }: Flip): boolean => VITAL.includes(`${table}.${column}`);
 
 let image: BusyImage;
-beforeAll(async () => void (image = await busyImage()), 120_000);
+beforeAll(async () => void (image = await busyImage()));
 
 /** Returns what does not work, or nothing. */
 async function trial(flips: readonly Flip[]): Promise<string[]> {
@@ -148,7 +148,7 @@ async function bisected(flips: readonly Flip[]): Promise<string[]> {
 
 it('works without damage', async () => {
   expect(await trial([])).toEqual([]);
-}, 60_000);
+});
 
 it.each(Array.from({ length: ROUNDS }, (_, round) => round))(
   'works or refuses to start after a flipped bit in any column, round %i',
@@ -175,5 +175,4 @@ it.each(Array.from({ length: ROUNDS }, (_, round) => round))(
     for (const flips of [...trials, ...shared]) faults.push(...(await bisected(flips)));
     expect(faults).toEqual([]);
   },
-  1_800_000,
 );

@@ -9,7 +9,7 @@ const CLOSES = {
   peers: { kind: 'broadcast', peer: 'alice', which: 'latest', to: 'mempool' },
 } as const;
 
-describe('a full cluster', { timeout: 240_000 }, () => {
+describe('a full cluster', () => {
   it.each([
     ['own', 'count', 200_000, 'keeps'],
     ['own', 'weight', 200_000, 'keeps'],

@@ -4,7 +4,7 @@ import { played } from '../harness/hostile.ts';
 
 const set = { kind: 'amp', from: 'alice', sat: 20_000, count: 3, expiry: 28, toInvoice: true } as const;
 
-it('settles only sound AMP sets, and claims them on chain', { timeout: 120_000 }, async () => {
+it('settles only sound AMP sets, and claims them on chain', async () => {
   const flaws = ['incomplete', 'short', 'wrongShare', 'totals', 'sameIndex', 'sameSetId'] as const;
   const { numPaid } = await played([
     ...flaws.map((flaw) => [0, { ...set, flaw }] as const),

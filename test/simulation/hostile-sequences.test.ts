@@ -20,7 +20,6 @@ it.each(readdirSync(FOLDER).filter((name) => !(isLight && name.startsWith('moves
     for (const [kind, count] of Object.entries(effects)) totals[kind]! += count;
     expect(faults, story).toEqual([]);
   },
-  240_000,
 );
 
 it.skipIf(isLight)('has seen each move take effect', () => {

@@ -3,8 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { EmbeddedChain } from '../../src/devnet/regtest/embedded-chain.ts';
 import { pin, played, type Actions } from '../harness/hostile.ts';
 
-const TIMEOUT_MS = 120_000;
-
 /** Alice is dishonest, Bob has UTXOs, and the market is calm. */
 const playedCalmly = (actions: Actions, isPlayedOut = true) =>
   played(actions, {
@@ -37,7 +35,7 @@ async function storyOf(actions: Actions, isPlayedOut = true): Promise<string> {
   return story;
 }
 
-describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
+describe('the hostile world with splices', () => {
   it.each([
     ['which is complete without that', [], /alice has all signatures for the splice/],
     ['which the node aborts for it', [[0, { kind: 'join', peer, input: 'coin' }]], /^(?![^]*has all signatures)/],

@@ -19,7 +19,7 @@ import { sequenceWith } from '../harness/hostile.ts';
 
 /** So many runs take about a minute. */
 const RUNS = effort({ usual: 60, thorough: 2_000 });
-const LONG = { tags: 'long', timeout: 20_000 * RUNS };
+const LONG = { tags: 'long' };
 
 const calmMarket = (): FeeMarket => new FeeMarket({ usualPerKw: 1_000, floorPercent: 50 }, new Seeded('market'));
 
@@ -40,7 +40,7 @@ function scratch(): string {
 }
 
 describe('a sequence', () => {
-  it('tells the same story each time', { timeout: 120_000 }, async () => {
+  it('tells the same story each time', async () => {
     const play = () => playLife(sequenceOf(3, []), { tellsStory: true });
     const [first, again] = [await play(), await play()];
     expect([first.faults, first.story]).toEqual([[], expect.stringMatching(/step 1: [^]*bob is due/)]);

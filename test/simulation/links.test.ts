@@ -7,7 +7,6 @@ import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 
 const MINUTE_MS = 60_000;
-const TIMEOUT_MS = 120_000;
 
 /** Returns a mesh with a channel from each node to the next. */
 async function line(seed: string, nodes: readonly string[]): Promise<Mesh> {
@@ -46,7 +45,7 @@ async function timePayment(mesh: Mesh, payer: string, payee: string): Promise<nu
   return tookMs;
 }
 
-describe('links of a simulated mesh', { timeout: TIMEOUT_MS }, () => {
+describe('links of a simulated mesh', () => {
   it('make a payment take four latencies a hop', async () => {
     // The HTLC with its signature, the revocation with a signature, a revocation; and the preimage on the way back.
     const mesh = await line('latency', ['alice', 'bob', 'carol']);

@@ -21,41 +21,32 @@ const REPLAY_EVERY = 10;
 const REPEAT_EVERY = 25;
 /** Lines of the story that a failure shows. */
 const SHOWN_LINES = 120;
-const TIMEOUT_MS = 10 * 60_000;
 
 const seeds = Array.from({ length: SEEDS }, (_, index) => index + 1);
 const tally = { succeeded: 0, failed: 0, arrivedProbes: 0, crashes: 0, failedCommits: 0, splices: 0 };
 
 if (askedSeed !== undefined) {
-  it(
-    `plays seed ${askedSeed}`,
-    async () => {
-      const mesh = await play(Number(askedSeed));
-      // oxlint-disable-next-line no-console -- whoever asks for one seed wants to read it
-      console.log(mesh.story());
-      expectSound(Number(askedSeed), mesh, true);
-    },
-    TIMEOUT_MS,
-  );
+  it(`plays seed ${askedSeed}`, async () => {
+    const mesh = await play(Number(askedSeed));
+    // oxlint-disable-next-line no-console -- whoever asks for one seed wants to read it
+    console.log(mesh.story());
+    expectSound(Number(askedSeed), mesh, true);
+  });
 } else {
   describe.each(chunks(seeds))('seeds $from to $to', ({ from, to }) => {
-    it(
-      'come to rest with every invariant kept',
-      async () => {
-        for (let seed = from; seed <= to; seed++) {
-          const mesh = await play(seed);
-          expectSound(seed, mesh, seed % REPLAY_EVERY === 0);
-          count(mesh);
-          if (seed % REPEAT_EVERY === 0) {
-            const again = await play(seed);
-            expect(journalHashes(again), `seed ${seed}, again`).toEqual(journalHashes(mesh));
-            again.end();
-          }
-          mesh.end();
+    it('come to rest with every invariant kept', async () => {
+      for (let seed = from; seed <= to; seed++) {
+        const mesh = await play(seed);
+        expectSound(seed, mesh, seed % REPLAY_EVERY === 0);
+        count(mesh);
+        if (seed % REPEAT_EVERY === 0) {
+          const again = await play(seed);
+          expect(journalHashes(again), `seed ${seed}, again`).toEqual(journalHashes(mesh));
+          again.end();
         }
-      },
-      TIMEOUT_MS,
-    );
+        mesh.end();
+      }
+    });
   });
 
   afterAll(() => {

@@ -164,14 +164,10 @@ async function followAllAdvice(seed: number): Promise<string[][]> {
   return followed;
 }
 
-it(
-  'the advice for a failed payment makes it succeed, or changes the cause',
-  { timeout: 60_000 * SEEDS.length },
-  async () => {
-    const followed: string[][] = [];
-    for (const seed of SEEDS) followed.push(...(await followAllAdvice(seed)));
-    const reached = new Set(followed.flat().map((cause) => cause.split(':')[0]));
-    if (MESHES > 0) process.stdout.write(`${followed.length} messages named ${reached.size} causes\n`);
-    expect(COMMON_CAUSES.filter((cause) => !reached.has(cause))).toEqual([]);
-  },
-);
+it('the advice for a failed payment makes it succeed, or changes the cause', async () => {
+  const followed: string[][] = [];
+  for (const seed of SEEDS) followed.push(...(await followAllAdvice(seed)));
+  const reached = new Set(followed.flat().map((cause) => cause.split(':')[0]));
+  if (MESHES > 0) process.stdout.write(`${followed.length} messages named ${reached.size} causes\n`);
+  expect(COMMON_CAUSES.filter((cause) => !reached.has(cause))).toEqual([]);
+});

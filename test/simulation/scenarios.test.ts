@@ -16,7 +16,6 @@ import { effort } from '../harness/effort.ts';
 import { hostedMesh, LINE } from '../harness/mesh/test-meshes.ts';
 
 const SEEDS = effort({ usual: 1, thorough: 5 });
-const TIMEOUT_MS = 5 * 60_000;
 const PAIR = 'topology:\n  channels: [[alice, bob]]\n';
 
 const folder = mkdtempSync(join(tmpdir(), 'runnel-scenarios-'));
@@ -44,19 +43,15 @@ const MORE: Record<string, number> = { routing: 4 };
 /** The scenarios of jamming take seconds each, and their seeds differ little. */
 const seedsOf = (name: string): number => (name.startsWith('jam-') ? Number(SEEDS > 1) : SEEDS * (MORE[name] ?? 1));
 
-describe.each(Object.keys(shippedScenarios).filter(seedsOf))(
-  'the shipped scenario %s',
-  { timeout: TIMEOUT_MS },
-  (name) => {
-    it('runs without a fault', async () => {
-      const scenario = await loadScenario(name);
-      for (let seed = 1; seed <= seedsOf(name); seed++)
-        expect((await play(scenario, planOf(scenario, seed))).faults).toEqual([]);
-    });
-  },
-);
+describe.each(Object.keys(shippedScenarios).filter(seedsOf))('the shipped scenario %s', (name) => {
+  it('runs without a fault', async () => {
+    const scenario = await loadScenario(name);
+    for (let seed = 1; seed <= seedsOf(name); seed++)
+      expect((await play(scenario, planOf(scenario, seed))).faults).toEqual([]);
+  });
+});
 
-it.each(['races', 'sweeps'])('gives the same journals for one seed of %s', { timeout: TIMEOUT_MS }, async (name) => {
+it.each(['races', 'sweeps'])('gives the same journals for one seed of %s', async (name) => {
   const scenario = await loadScenario(name);
   const run = (seed: number) => play(scenario, planOf(scenario, seed), { tellsStory: true });
   const [first, other, again] = [await run(2), await run(3), await run(2)];
@@ -132,7 +127,7 @@ it('shrinks a list to the items that a failure needs', async () => {
   expect(await shrink(all, async () => true)).toEqual([]);
 });
 
-it('accounts for a faucet payment and a forced close, and misses no satoshi', { timeout: TIMEOUT_MS }, async () => {
+it('accounts for a faucet payment and a forced close, and misses no satoshi', async () => {
   const scenario = scenarioOf({
     topology: { channels: [['alice', 'bob']] },
     steps: [
@@ -190,7 +185,7 @@ it.each([
   expect((await play(scenario, planOf(scenario, 1))).faults).toEqual([expect.stringContaining(fault)]);
 });
 
-describe('runnel simulate', { timeout: TIMEOUT_MS }, () => {
+describe('runnel simulate', () => {
   it('shrinks a seed that fails, and prints the command that replays it', async () => {
     const steps = 'steps:\n  - heal\n  - pay: { from: alice, amountMsat: 1 btc }\n  - mine\n';
     const path = file('too-much.yaml', `${PAIR}${steps}expect: { paidPercent: 100 }\n`);

@@ -44,7 +44,7 @@ async function line(policy: Partial<SignerPolicy> = {}, options: Partial<MeshOpt
   return { alice, bob, carol, signer, pay, ownerSat, swept, alarms };
 }
 
-describe('a node with a validating signer', { timeout: 120_000 }, () => {
+describe('a node with a validating signer', () => {
   it('counts payments and withdrawals, but no forward that has been settled', async () => {
     const { alice, bob, carol, signer, pay, alarms } = await line({ dailyLimitSat: 10_000n });
     const api = apiOf(mesh, bob);

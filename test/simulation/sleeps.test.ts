@@ -73,7 +73,7 @@ async function live(seed: number, restartAt?: number): Promise<number | undefine
   return lostAt;
 }
 
-describe('a laptop that sleeps', { timeout: 120_000 }, () => {
+describe('a laptop that sleeps', () => {
   it.each(Array.from({ length: LIVES }, (_, index) => index + 1))(
     'loses no more than by restarts in life %d',
     async (seed) => {

@@ -7,7 +7,6 @@ import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { replacementOrder, spliceOrder, spliceWays } from '../../src/devnet/testing/simulated/splices.ts';
 import { channelsOf } from '../harness/backup/lossy-mesh.ts';
 
-const TIMEOUT_MS = 120_000;
 const ignore = (): void => {};
 const channelOf = (node: MeshNode) => channelsOf(node)[0]!;
 const endOf = (mesh: Mesh): string => mesh.story().split('\n').slice(-60).join('\n');
@@ -39,7 +38,7 @@ async function spliceOnce(mesh: Mesh, alice: MeshNode, round: number): Promise<v
   await mesh.runFor(100);
 }
 
-describe('a splice', { timeout: TIMEOUT_MS }, () => {
+describe('a splice', () => {
   it.each(['alice', 'bob'])('keeps every invariant if %s is killed at any of its effects', async (name) => {
     const { mesh, alice, bob } = await setUp();
     const doomed = mesh.named(name);

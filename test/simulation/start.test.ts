@@ -29,7 +29,7 @@ it('an accepter that was down keeps a channel whose funding confirmed after its 
   bob.start();
   await mesh.until('bob has caught up', () => bob.isReady);
   expect(bob.node.channels.get(0)).toMatchObject({ lifecycle: 'confirming', data: { confirmation: { depth: 3 } } });
-}, 60_000);
+});
 
 it.each([
   { blocks: [1, 1, 1, 1, 1, 1, 1], depths: [1, 2, 3, 4, 5, 6] },

@@ -45,7 +45,7 @@ const THEFTS: Readonly<Record<Rule, Theft>> = {
   cover_expiry: theft([{ ...HELD, expiry: -40 }]),
 };
 
-describe('a thief who controls the node and every peer', { timeout: 300_000 }, () => {
+describe('a thief who controls the node and every peer', () => {
   it.each(signerRules)('robs a signer only if the rule %s is removed', async (rule) => {
     expect((await playTheft(THEFTS[rule], {}, rule)).faults).toEqual([expect.stringMatching(/^the owner has lost/)]);
     expect((await playTheft(THEFTS[rule])).faults).toEqual([]);

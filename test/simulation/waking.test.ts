@@ -48,7 +48,7 @@ async function restartWith({ mesh, laptop }: Laptop, options: Laptop['laptop']['
   await mesh.runFor(40_000);
 }
 
-describe.each(BACKENDS)('a laptop with the chain backend %s', { timeout: 60_000 }, (backend) => {
+describe.each(BACKENDS)('a laptop with the chain backend %s', (backend) => {
   it('holds what its owner pays before any timer has fired, and pays it with the new height', async () => {
     const world = await Laptop.create('pay', backend);
     const { mesh, laptop, hub, shop } = world;
@@ -117,7 +117,7 @@ describe.each(BACKENDS)('a laptop with the chain backend %s', { timeout: 60_000 
   });
 });
 
-describe('a laptop', { timeout: 60_000 }, () => {
+describe('a laptop', () => {
   it('goes to the chain after the meeting if its peer connects and keeps the HTLC', async () => {
     const world = await Laptop.create('kept', 'bitcoind');
     await sleepOnPayment(world);

@@ -11,7 +11,7 @@ const played: typeof playedIn = (actions, circumstances) =>
     ...circumstances,
   });
 
-describe('a written life', { timeout: 120_000 }, () => {
+describe('a written life', () => {
   it("books a commitment's child as a fee, although a block takes it after the channel is over", async () => {
     const { story } = await played([
       [0, { kind: 'send', to: 'dave', sat: 200_000, answer: 'withhold', after: 80 }],

@@ -22,7 +22,7 @@ const withBothTypes = async (deeds: Actions, circumstances: Partial<Sequence> = 
 
 const forward = { kind: 'forward', sat: 140_000, count: 1, expiry: 15 } as const;
 
-describe('a tactic that costs money with anchors costs none with zero-fee commitments', { timeout: 120_000 }, () => {
+describe('a tactic that costs money with anchors costs none with zero-fee commitments', () => {
   it('if the peer makes a commitment expensive, pays us its balance, and broadcasts that commitment', async () => {
     const { anchors, zeroFee } = await withBothTypes([
       [0, { kind: 'feerate', peer: 'carol', perKw: 12_000 }],
@@ -77,7 +77,7 @@ describe('a tactic that costs money with anchors costs none with zero-fee commit
   });
 });
 
-describe('a dishonest peer in a zero-fee channel', { timeout: 120_000 }, () => {
+describe('a dishonest peer in a zero-fee channel', () => {
   it('gains nothing by update_fee, or by taking the shared anchor of our commitment', async () => {
     const { story, lostSat } = await played(
       [
@@ -93,7 +93,7 @@ describe('a dishonest peer in a zero-fee channel', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
+describe('a dishonest peer in a dual funding', () => {
   const owner = 'erin';
   const open = { kind: 'open', owner, peer: 'bob', sat: 400_000, pushSat: 0, percent: 60 } as const;
   const members = [

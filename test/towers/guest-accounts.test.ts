@@ -84,7 +84,7 @@ describe("an invitation's days", () => {
     expect(await guest().create()).toBe(0);
     await sleep(mesh, attic, 2 * DAY_MS, 1);
     expect(attic.accountOf('carol')).toMatchObject({ standing: 'grace', sessions: 1 });
-  }, 60_000);
+  });
 
   it('keep the blobs of a guest that is silent', async () => {
     const { mesh, attic, guest } = await invited({ updates: 5_000, days: 365 });

@@ -43,7 +43,7 @@ describe("a guest at somebody else's tower", () => {
       expect(hosted.guarded.problems).toEqual([]);
     }
     expect(kills).toBeGreaterThanOrEqual(isThorough ? 15 : 5);
-  }, 120_000);
+  });
 
   it.each(Array.from({ length: isThorough ? 20 : 2 }, (_, seed) => seed))(
     'has every state at the tower after crossing payments, crashes of both and lost messages (seed %d)',

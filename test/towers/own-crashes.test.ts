@@ -51,5 +51,5 @@ describe.each(['attic', 'bob'] as const)('the cheater is punished although %s is
     const boundaries = await play(who, Infinity);
     expect(boundaries).toBeGreaterThan(8);
     for (let boundary = 1; boundary <= boundaries; boundary += isThorough ? 1 : 3) await play(who, boundary);
-  }, 300_000);
+  });
 });

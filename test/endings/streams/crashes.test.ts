@@ -14,7 +14,6 @@ const CRASHES = effort({ usual: 2, thorough: 6 });
 const SEED = askedSeed ?? '1';
 /** Short endings are always tried at every boundary. The long ones add mostly the commits of empty blocks. */
 const FEW_BOUNDARIES = 20;
-const TIMEOUT_MS = 20 * 60_000;
 
 const endings = askedCases === undefined ? sampled(ENDINGS) : ENDINGS;
 
@@ -25,15 +24,11 @@ function placesAmong(boundaries: number, random: Seeded): number[] {
 }
 
 describe.each(endings.map((ending) => [ending.name, ending] as const))('%s', (name, ending) => {
-  it.each(SIDES)(
-    'ends the same if the %s crashes',
-    async (side) => {
-      const boundaries = (await expectEnding(ending, { reorgs: 'none' })).stage.boundariesOf(side);
-      for (const at of placesAmong(boundaries, new Seeded(`${name} ${side} ${SEED}`))) {
-        const { stage } = await expectEnding(ending, { reorgs: 'none', crash: { side, at } });
-        expect(stage.restarts, `restarts after boundary ${at} of ${boundaries}`).toBe(1);
-      }
-    },
-    TIMEOUT_MS,
-  );
+  it.each(SIDES)('ends the same if the %s crashes', async (side) => {
+    const boundaries = (await expectEnding(ending, { reorgs: 'none' })).stage.boundariesOf(side);
+    for (const at of placesAmong(boundaries, new Seeded(`${name} ${side} ${SEED}`))) {
+      const { stage } = await expectEnding(ending, { reorgs: 'none', crash: { side, at } });
+      expect(stage.restarts, `restarts after boundary ${at} of ${boundaries}`).toBe(1);
+    }
+  });
 });

@@ -12,7 +12,6 @@ import { BLOCKS, CAPACITY_SAT, signatureOf, StreamPair, walletSat } from '../../
 
 const CHANNELS = 50;
 const PAID_SAT = 20_000n;
-const TIMEOUT_MS = 120_000;
 
 async function mempoolOf({ mesh: { chain } }: StreamPair): Promise<Transaction[]> {
   const txids = (await chain.rpc.call('getrawmempool', [])) as string[];
@@ -80,5 +79,4 @@ it.each(['is away', 'runs'])(
       'stream_lost',
     ]);
   },
-  TIMEOUT_MS,
 );

@@ -56,7 +56,7 @@ async function compareLine(room: Classroom, { nodes, links }: Line, title: strin
         .filter(({ nodeId }) => nodeId === peer.id)
         .map(({ localMsat, remoteMsat }) => (side === 0 ? `${localMsat} ${remoteMsat}` : `${remoteMsat} ${localMsat}`));
     const drawn = balances.map(({ amountMsat }) => amountMsat).join(' ');
-    await expect.poll(reported, { message: title, timeout: 20_000, interval: 5 }).toContain(drawn);
+    await expect.poll(reported, { message: title, interval: 5 }).toContain(drawn);
     if (lock === undefined || lock.isOpened === true) continue;
     const ids = (await client.channels()).channels.filter(({ nodeId }) => nodeId === peer.id);
     const channels = await Promise.all(ids.map(({ channelId }) => client.channel({ channel: channelId })));

@@ -8,9 +8,9 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { Input } from '../../../src/features/all/contract.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
 import { hostedMesh, LINE } from '../mesh/test-meshes.ts';
+import { whenTruthy } from '../patience.ts';
 import { startRelay, type TestRelay } from './relay.ts';
 
-export const soon = { interval: 5, timeout: 20_000 };
 export const nowSeconds = (): number => Math.floor(Date.now() / 1_000);
 
 /** Alby's client needs a global WebSocket, and prints each error that it throws. */
@@ -45,7 +45,7 @@ export function rawApp(uri: string, relay: TestRelay) {
       published(23_195)
         .filter(({ tags }) => tags.some(([name, value]) => name === 'e' && value === id))
         .map(opened),
-    answer: (request: NostrEvent) => vi.waitUntil(() => app.answers(request)[0], soon),
+    answer: (request: NostrEvent) => whenTruthy(() => app.answers(request)[0]),
     send(request: NostrEvent) {
       relay.deliver(request);
       return app.answer(request);
@@ -60,9 +60,8 @@ export function rawApp(uri: string, relay: TestRelay) {
 
 /** Resolves when the node listens at all relays of its connections. */
 export const listening = (node: Pick<Client, 'nwcs'>) =>
-  vi.waitUntil(
-    async () => (await node.nwcs()).connections.every(({ relays }) => relays.every(({ connected }) => connected)),
-    soon,
+  whenTruthy(async () =>
+    (await node.nwcs()).connections.every(({ relays }) => relays.every(({ connected }) => connected)),
   );
 
 /** Starts alice, bob and carol in a line, and connects an app to alice. */

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { vi } from 'vitest';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { findInstalled } from '../../../src/devnet/installed-programs.ts';
 import { canRun, findPostgres, SERVER_USER } from '../../../src/devnet/postgres/programs.ts';
 import type { PostgresServer } from '../../../src/devnet/postgres/server.ts';
+import { eventually } from '../patience.ts';
 
 export { PostgresServer } from '../../../src/devnet/postgres/server.ts';
 
@@ -38,7 +38,7 @@ export async function startPgBouncer(server: PostgresServer) {
     const socket = connect(port, '127.0.0.1');
     await once(socket, 'connect').finally(() => socket.destroy());
   };
-  await vi.waitFor(dial, { timeout: 20_000 });
+  await eventually(dial);
   return {
     through: (url: string) => url.replace(`:${server.port}/`, `:${port}/`),
     async stop() {

@@ -17,7 +17,7 @@ async function shownSat({ node }: MeshNode): Promise<bigint> {
   return sumOf([onchain.confirmedSat, onchain.unconfirmedSat, onchain.reservedSat, inChannelsMsat / 1_000n]);
 }
 
-describe('a dual funding', { timeout: 120_000 }, () => {
+describe('a dual funding', () => {
   it('shows both amounts and each attempt, and balances that add up through a replacement and a reorg', async () => {
     const pair = await dualPair('views', 400_000n);
     const { mesh, opener, accepter } = pair;

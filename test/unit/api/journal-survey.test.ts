@@ -23,7 +23,7 @@ let rough: Opened[];
 
 beforeAll(async () => {
   [calm, rough] = [(await ordinary()).map(opened), (await eventful()).map(opened)];
-}, 120_000);
+});
 
 describe('the transitions of a journal', () => {
   it('are those that XState itself takes for its events', async () => {

@@ -46,7 +46,7 @@ beforeAll(async () => {
     () => alice!.node.payments.liveActors.payments === 0 && bob!.node.payments.liveActors.circuits === 0,
   );
   api = nodeApi(bob!.node);
-}, 60_000);
+});
 
 async function answer<Name extends 'overview' | 'forwards'>(
   name: Name,

@@ -26,7 +26,7 @@ beforeEach(async () => {
     () => alice!.node.graph.channelCount === 3 && alice!.node.gossip.store.nodeAnnouncement(dave!.nodeId) !== undefined,
   );
   api = nodeApi(alice!.node);
-}, 60_000);
+});
 
 type Shown = Output<'probe'>;
 

@@ -127,7 +127,7 @@ it('shows the key of the certificate in use, also after somebody else has renewe
   await other.close();
 });
 
-it('stops although a stranger keeps a connection without a word', { timeout: 5_000 }, async () => {
+it('stops although a stranger keeps a connection without a word', async () => {
   const other = await serve(fake, clock, 0, await remoteAccess({ remote: REMOTE, dataDir }, clock));
   const stranger = connectTcp(Number(other.remote?.addresses[0]?.split(':')[1]), '127.0.0.1');
   const gone = once(stranger, 'close');

@@ -1,8 +1,9 @@
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TOKEN } from '../../harness/api/fake-node.ts';
 import { dataDir, makeFolder, run, runnel, server, start, stop } from '../../harness/cli/in-process.ts';
+import { whenTruthy } from '../../harness/patience.ts';
 
 describe('runnel dashboard', () => {
   beforeEach(makeFolder);
@@ -30,7 +31,7 @@ describe('runnel dashboard', () => {
     chmodSync(browser, 0o700);
     const { status } = await run(['dashboard', '--open'], { environment: { RUNNEL_DIR: dataDir, BROWSER: browser } });
     expect(status).toBe(0);
-    await vi.waitUntil(() => existsSync(join(dataDir, 'opened')), { timeout: 10_000 });
+    await whenTruthy(() => existsSync(join(dataDir, 'opened')));
     const opened = readFileSync(join(dataDir, 'opened'), 'utf8').trim();
     expect(opened).toMatch(/^file:.*dashboard\.html$/);
     expect(opened).not.toContain(TOKEN);

@@ -35,7 +35,7 @@ it('`runnel pay` names the key by which to ask again, if the answer about an off
   const { idempotencyKey, ...input } = fake.calls.at(-1)!.input as { idempotencyKey: string };
   expect(input).toEqual({ invoice: offer, payerNote: 'with milk' });
   expect([status, stderr]).toEqual([5, expect.stringContaining(`--idempotency-key ${idempotencyKey}`)]);
-}, 30_000);
+});
 
 it('`runnel pay` names the key after Ctrl-C', async () => {
   await start({
@@ -47,7 +47,7 @@ it('`runnel pay` names the key after Ctrl-C', async () => {
   const { status, stderr } = await runnel('pay', offer);
   const { idempotencyKey } = fake.calls.at(-1)!.input as { idempotencyKey: string };
   expect([status, stderr]).toEqual([5, expect.stringContaining(`--idempotency-key ${idempotencyKey}`)]);
-}, 30_000);
+});
 
 it('`runnel pay` names the key after a fault of the node too, which may come after the payment has begun', async () => {
   await start({ pay: () => Promise.reject(new Error('a fault')) });

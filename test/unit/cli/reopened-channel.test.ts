@@ -40,7 +40,7 @@ it('chooses the open channel where only that makes sense, and never for a close'
   await mesh.alice.setpolicy({ channel: 'bob', feeBaseMsat: 7n });
   await mesh.alice.estimatefee({ action: 'spliceOut', channel: 'bob', amountSat: 50_000n });
   await mesh.alice.spliceOut({ channel: 'bob', amountSat: 50_000n });
-}, 120_000);
+});
 
 it("does not choose the open channel of a node that copies another peer's alias", async () => {
   const topology = topologyOf({
@@ -61,4 +61,4 @@ it("does not choose the open channel of a node that copies another peer's alias"
   await alice.close({ channel: (await mesh.node('bob').getinfo()).nodeId });
   await mesh.wait(5_000);
   await expect(alice.spliceOut({ channel: 'bob', amountSat: 50_000n })).rejects.toThrow('2 channels match bob');
-}, 120_000);
+});

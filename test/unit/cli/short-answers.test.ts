@@ -57,7 +57,7 @@ it('answers briefly from a payment to its audit, and in full with --verbose', as
     /^Everything in the file is correct[^]*closed cooperatively[^]*The aliases and the chain were not checked/,
     /funding key/,
   );
-}, 120_000);
+});
 
 it.each<VerbName>(['keysend', 'rebalance', 'refund', 'invoice', 'open', 'close', 'spliceIn', 'withdraw'])(
   'answers %s briefly',

@@ -33,7 +33,7 @@ it('`pay` tells what became of the payment of an invoice that has expired since'
   } finally {
     await mesh.stop();
   }
-}, 60_000);
+});
 
 it.each([
   ['pay', 'repeat the command as it is'],
@@ -59,7 +59,7 @@ it('`withdraw` does not know what happened if the answer is lost, but does if no
     stderr: expect.stringContaining('not known'),
   });
   expect(await runnel(...wordsOf('withdraw'))).toMatchObject({ status: 3 });
-}, 30_000);
+});
 
 it.each([
   ['refused', 'insufficient_funds', 1],

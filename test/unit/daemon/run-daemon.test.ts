@@ -1,13 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
 import type { StartNode } from '../../../src/daemon/facade.ts';
 import { runDaemon } from '../../../src/daemon/run-daemon.ts';
 import { SystemdNotices } from '../../../src/daemon/systemd-notices.ts';
 import { createClient, findApi } from '../../../src/sdk/client/client.ts';
 import { fakeNode } from '../../harness/api/fake-node.ts';
+import { whenTruthy } from '../../harness/patience.ts';
 
 let dataDir: string;
 beforeEach(() => {
@@ -32,7 +33,7 @@ it('tells the node which token asks, so that the node can keep to its limits', a
   const { config } = loadConfig({ dataDir, flags: { api_port: '0' } });
   const systemd = new SystemdNotices({}, () => {});
   const running = runDaemon({ config, logger, version: '0.1.0', startNode, signal: ending.signal, systemd });
-  const full = await vi.waitUntil(() => findApi(dataDir));
+  const full = await whenTruthy(() => findApi(dataDir));
   const budget = { amountMsat: 1_000n, per: 'day' } as const;
   const { token, secret } = tokens.create({ name: 'agent', can: ['pay'], budget, expiresAtMs: undefined });
   for (const key of [secret, full.token]) await createClient({ url: full.url, token: key }).payments();

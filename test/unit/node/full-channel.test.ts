@@ -60,7 +60,7 @@ describe('payments that find their channel full', () => {
     ]);
   });
 
-  it('fail at once if too many wait already', { timeout: 120_000 }, async () => {
+  it('fail at once if too many wait already', async () => {
     const { mesh, alice, bob, pay, look } = await setUp();
     await pay(SLOTS, {});
     const hashes = await mesh.outcome(

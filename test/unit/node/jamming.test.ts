@@ -60,7 +60,7 @@ async function setUp(slots: number, peerShares = DEFAULT_PEER_SHARES) {
 
 const times = (count: number, text: string): string[] => Array.from({ length: count }, () => text);
 
-describe.each(isThorough ? [8, 483] : [8])('a channel with %i slots', { timeout: 600_000 }, (slots) => {
+describe.each(isThorough ? [8, 483] : [8])('a channel with %i slots', (slots) => {
   const share = Math.floor(slots / 2);
 
   it('is filled by held HTLCs without the limits, while other channels carry on', async () => {

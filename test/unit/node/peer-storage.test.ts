@@ -10,7 +10,6 @@ import { PeerBackupStore } from '../../../src/lightning/backup/peer-backup-store
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
 import { BLOCKS, StreamPair } from '../../harness/streams/stream-pair.ts';
 
-const TIMEOUT_MS = 60_000;
 const SENT_MS = RETURN_MS + 5_000;
 
 const shown = ({ node }: MeshNode) => nodeApi(node).peerbackups({});
@@ -35,7 +34,7 @@ function startFromSeed(node: MeshNode): void {
   node.start();
 }
 
-describe('a node with its seed alone', { timeout: TIMEOUT_MS }, () => {
+describe('a node with its seed alone', () => {
   it('gets the money of all channels back from the copy of one peer', async () => {
     const { lossy, mesh, alice, bob, carol } = await setUp();
     expect(await shown(alice)).toMatchObject({
@@ -117,7 +116,7 @@ describe('a node with its seed alone', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-describe('a node that has lost nothing', { timeout: TIMEOUT_MS }, () => {
+describe('a node that has lost nothing', () => {
   it('makes no copies again for a channel that a peer has opened and no block has funded', async () => {
     const { mesh, alice, bob } = await setUp();
     const compared = vi.spyOn(PeerBackupStore.prototype, 'digestAt');

@@ -47,7 +47,7 @@ async function decoy({ mesh, opener, accepter }: DualPair, amountSat: bigint): P
   await quiet(mesh);
 }
 
-describe('the backup of a dual-funded channel', { timeout: 120_000 }, () => {
+describe('the backup of a dual-funded channel', () => {
   it('has each attempt before our tx_signatures leave, and names the channel by its id', async () => {
     const pair = await dualPair('in time', ADDED_SAT);
     const { mesh, opener, accepter } = pair;
@@ -133,7 +133,7 @@ describe('the backup of a dual-funded channel', { timeout: 120_000 }, () => {
   });
 });
 
-describe('an old database that lacks the attempt in the chain', { timeout: 120_000 }, () => {
+describe('an old database that lacks the attempt in the chain', () => {
   it.each([ADDED_SAT, 0n])('notices the loss, and has the peer close, with %d sat added', async (addedSat) => {
     const pair = await pendingPair('old', 1_000_000n, addedSat);
     const { mesh, opener, accepter } = pair;

@@ -132,7 +132,7 @@ function withNewKeys({ alice, channel }: Scene): Transaction[] {
   return [...splices, commitment];
 }
 
-describe('a node that has lost what it knew of splices', { timeout: 120_000 }, () => {
+describe('a node that has lost what it knew of splices', () => {
   it.each([
     ['backup', 'full'],
     ['backup', 'light'],

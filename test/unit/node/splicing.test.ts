@@ -40,7 +40,7 @@ async function paid(mesh: Mesh, payer: MeshNode, payee: MeshNode, amountSat: big
   return payer.node.payments.getPayment(hash).status;
 }
 
-describe('a node that splices', { timeout: 120_000 }, () => {
+describe('a node that splices', () => {
   it('adds coins of its wallet, and pays the fee of the preview', async () => {
     const { mesh, carol, bob } = await setUp();
     const { confirmedSat } = carol.node.wallet.balance();

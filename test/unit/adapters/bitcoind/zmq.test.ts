@@ -2,12 +2,13 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { concat, fromString } from 'uint8arrays';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { endpointOf, subscribe, zmqBlockNotices } from '../../../../src/adapters/bitcoind/block-notices.ts';
 import { OPENING, SubscriberReader, ZmqError, subscription } from '../../../../src/adapters/bitcoind/zmtp.ts';
 import type { ChainRpc } from '../../../../src/bitcoin/chain/chain.ts';
 import { ChainRpcError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
+import { eventually } from '../../../harness/patience.ts';
 
 const ascii = (text: string): Uint8Array => fromString(text, 'latin1');
 const frame = (flags: number, body: Uint8Array): Uint8Array => concat([Uint8Array.of(flags, body.length), body]);
@@ -153,11 +154,11 @@ describe('a subscription', () => {
       onMessage: () => told.push('message'),
       onEnd: ({ message }) => told.push(message),
     });
-    await vi.waitFor(() => expect(publisher.received).toEqual(concat([OPENING, subscription('hashblock')])));
+    await eventually(() => expect(publisher.received).toEqual(concat([OPENING, subscription('hashblock')])));
     publisher.sockets[0]!.write(notice);
-    await vi.waitFor(() => expect(told).toEqual(['ready', 'message']));
+    await eventually(() => expect(told).toEqual(['ready', 'message']));
     end();
-    await vi.waitFor(() => expect(publisher.sockets[0]!.destroyed).toBe(true));
+    await eventually(() => expect(publisher.sockets[0]!.destroyed).toBe(true));
     expect(told).toEqual(['ready', 'message']);
   });
 
@@ -180,7 +181,7 @@ describe('a subscription', () => {
       onMessage: () => {},
       onEnd: (error) => ends.push(error),
     });
-    await vi.waitFor(() => expect(ends.length).toBe(1));
+    await eventually(() => expect(ends.length).toBe(1));
     expect(ends[0]).toBeInstanceOf(ZmqError);
     expect(ends[0]!.message).toMatch(why);
     await new Promise((go) => setTimeout(go, 50));
@@ -275,13 +276,13 @@ describe('notices of blocks', () => {
     const publisher = new Publisher((socket) => socket.write(concat([greeting, ready])));
     const port = await publisher.listen();
     const { clock, seen, stop } = listening(() => [{ type: 'pubhashblock', address: `tcp://127.0.0.1:${port}` }]);
-    await vi.waitFor(() => expect(seen.listening).toEqual([true]));
+    await eventually(() => expect(seen.listening).toEqual([true]));
     publisher.sockets[0]!.write(notice);
-    await vi.waitFor(() => expect(seen.blocks).toBe(1));
+    await eventually(() => expect(seen.blocks).toBe(1));
     publisher.sockets[0]!.destroy();
-    await vi.waitFor(() => expect(seen.listening).toEqual([true, false]));
+    await eventually(() => expect(seen.listening).toEqual([true, false]));
     clock.advance(1_000);
-    await vi.waitFor(() => expect(seen.listening).toEqual([true, false, true]));
+    await eventually(() => expect(seen.listening).toEqual([true, false, true]));
     expect(seen.changes).toEqual([undefined, expect.stringMatching(/closed the connection/), undefined]);
     stop();
   });

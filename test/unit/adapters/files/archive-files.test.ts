@@ -113,7 +113,7 @@ describe('a repair', () => {
     expect(text('2026-03.unverified-1.jsonl.gz').startsWith(unpacked.slice(0, unpacked.lastIndexOf('\n')))).toBe(true);
   });
 
-  it('leaves every line that unpacks readable, after any flips, cuts and additions', { timeout: 120_000 }, async () => {
+  it('leaves every line that unpacks readable, after any flips, cuts and additions', async () => {
     const step = fc.record({
       kind: fc.constantFrom('node', 'node', 'gzip', 'flip', 'cut', 'zeros'),
       count: fc.integer({ min: 1, max: 12 }),

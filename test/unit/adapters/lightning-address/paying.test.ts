@@ -24,7 +24,7 @@ const api = (node: MeshNode) => apiOf(mesh, node);
 beforeAll(async () => {
   mesh = await meshOf('as st', 'addresses');
   [ann, shop] = [mesh.named('a'), mesh.named('s')];
-}, 60_000);
+});
 
 /** Ann pays an address, whose look-up is `resolve`. */
 async function payAddress(resolve: Addresses['resolve'], input: Partial<Input<'pay'>>, hangup?: Hangup) {

@@ -26,7 +26,7 @@ it.each([
   expect(open).not.toThrow('pass#');
 });
 
-describe.skipIf(!hasPostgres)('a log in PostgreSQL', { timeout: 120_000 }, () => {
+describe.skipIf(!hasPostgres)('a log in PostgreSQL', () => {
   let server: PostgresServer;
   const opened: PostgresLog[] = [];
   const open = (url: string, { node = 'node', replicatedStorage = true, leaseMs = 20_000 } = {}): PostgresLog => {

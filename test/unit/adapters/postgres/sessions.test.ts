@@ -48,7 +48,7 @@ it.each([
   expect([found.message, found.status]).toEqual([expect.stringMatching(said), said.test('behind') ? 'ok' : 'warning']);
 });
 
-describe.skipIf(!hasPostgres)('a URL of PostgreSQL', { timeout: 60_000 }, () => {
+describe.skipIf(!hasPostgres)('a URL of PostgreSQL', () => {
   let server: PostgresServer;
   const file = (name: string): string => join(server.folder, 'data', name);
 
@@ -72,7 +72,7 @@ describe.skipIf(!hasPostgres)('a URL of PostgreSQL', { timeout: 60_000 }, () => 
 
   beforeAll(async () => {
     server = await PostgresServer.create();
-  }, 60_000);
+  });
   afterAll(() => server?.remove());
 
   it.each([
@@ -112,7 +112,7 @@ describe.skipIf(!hasPostgres)('a URL of PostgreSQL', { timeout: 60_000 }, () => 
       for (const user of ['no_tls', 'only_tls', 'trusted', 'clear'])
         await server.query(`CREATE USER ${user} PASSWORD '${server.password}'`);
       await server.set('ssl', 'on');
-    }, 60_000);
+    });
 
     it.each([
       ['runnel', '', /^tls$/],

@@ -123,7 +123,6 @@ it('needs no GETINFO, keeps a service while another is refused, and shows no key
 describeWithTor('a real Tor without a network', () => {
   it.each(['a cookie', 'a password', 'a socket'])(
     'makes the address that the key has, with %s, also after a crash',
-    { timeout: 180_000 },
     async (way) => {
       const home = join(folder, 'tör "a"');
       const control = way === 'a socket' ? join(folder, 'control') : `127.0.0.1:${(await freePorts(1))[0]}`;

@@ -53,7 +53,7 @@ it.each<[string, (response: ServerResponse) => unknown, object]>([
   receiver.answer = (response) => answer(response.setHeader('connection', 'close'));
   expect(await post(receiver.url)).toMatchObject(result);
   expect(receiver.requests).toHaveLength(1);
-  await expect.poll(() => receiver.connections.open, { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => receiver.connections.open).toBe(0);
 });
 
 it('waits for a slow receiver, and gives a silent one up', async () => {

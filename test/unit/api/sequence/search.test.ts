@@ -25,7 +25,7 @@ beforeAll(async () => {
   probe = hexOf(await mesh.outcome(mesh.probe(alice, carol, 1_000n, true)));
   await rest(mesh);
   [hash, invoice] = [hexOf(paid), carol.node.payments.getInvoice(paid).invoice!];
-}, 60_000);
+});
 
 const search = (name: string, query: string) => nodeApi(mesh.named(name).node).search({ query });
 const found = async (name: string, query: string) =>

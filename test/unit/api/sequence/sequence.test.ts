@@ -66,7 +66,7 @@ describe('a payment over two channels', () => {
     mesh = await lineOfThree('sequence');
     [alice, bob, carol] = threeOf(mesh);
     hash = await ended(mesh, mesh.pay(alice, carol, 25_000_001n));
-  }, 60_000);
+  });
 
   function expectForwarded(sequence: Sequence): void {
     const arrows = arrowsOf(mesh, sequence);
@@ -225,7 +225,7 @@ describe('a payment over two channels', () => {
   });
 });
 
-describe('a payment with two ways', { timeout: 60_000 }, () => {
+describe('a payment with two ways', () => {
   let mesh: Mesh;
   beforeAll(async () => {
     mesh = await meshOf('parts', [
@@ -234,7 +234,7 @@ describe('a payment with two ways', { timeout: 60_000 }, () => {
       ['alice', 'carol'],
       ['carol', 'dave'],
     ]);
-  }, 60_000);
+  });
 
   it('in parts has both, and no part is paid before the last has arrived', async () => {
     const hash = await ended(mesh, mesh.pay(mesh.named('alice'), mesh.named('dave'), 700_000_000n));
@@ -271,7 +271,7 @@ describe('a payment with two ways', { timeout: 60_000 }, () => {
   });
 });
 
-describe('an HTLC that ends on chain', { timeout: 60_000 }, () => {
+describe('an HTLC that ends on chain', () => {
   const eventsOf = (mesh: Mesh, sequence: Sequence): string[] =>
     wordsOf(mesh, { ...sequence, rows: sequence.rows.filter(({ step }) => !isMessage(step)) });
 

@@ -36,16 +36,12 @@ const blocks: [string, () => Uint8Array[][]][] = [
   ['3,998,000 witness items', () => [Array.from({ length: 3_998_000 }, () => new Uint8Array())]],
 ];
 
-it.each(isThorough ? blocks : blocks.slice(1, 2))(
-  'reads a block with %s',
-  { timeout: 120_000 },
-  async (_name, witnesses) => {
-    const block = blockOf(witnesses());
-    const hex = Buffer.from(block.toBuffer()).toString('hex');
-    const { transactions } = await fetchBlock({ call: async () => JSON.parse(JSON.stringify(hex)) }, block.getId(), 1);
-    expect(transactions).toHaveLength(block.transactions!.length);
-  },
-);
+it.each(isThorough ? blocks : blocks.slice(1, 2))('reads a block with %s', async (_name, witnesses) => {
+  const block = blockOf(witnesses());
+  const hex = Buffer.from(block.toBuffer()).toString('hex');
+  const { transactions } = await fetchBlock({ call: async () => JSON.parse(JSON.stringify(hex)) }, block.getId(), 1);
+  expect(transactions).toHaveLength(block.transactions!.length);
+});
 
 it('a channel that a coinbase funds is not ready before that is mature', () => {
   const pair = new ChannelPair();

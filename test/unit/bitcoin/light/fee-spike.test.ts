@@ -156,7 +156,7 @@ describe('claims in a modelled fee spike', () => {
     const both = { claims: 25_368, missed: 0, percentInTime: 100, percentByFirstEstimate: 89.55 };
     expect(measure(runs, 1_000_000n)).toMatchObject({ ...both, paidOverCheapest: { median: 2.3, percentile95: 6.8 } });
     expect(measure(runs, 100_000n)).toMatchObject({ ...both, paidOverCheapest: { median: 2.3, percentile95: 6.6 } });
-  }, 120_000);
+  });
 
   it('miss some deadlines after a jump to 100 times, mostly for lack of budget', () => {
     const runs = runsOf('jump');
@@ -178,5 +178,5 @@ describe('claims in a modelled fee spike', () => {
       percentByFirstEstimate: 93.7,
       paidOverCheapest: { median: 2.5, percentile95: 10.3 },
     });
-  }, 120_000);
+  });
 });

@@ -10,8 +10,8 @@ import {
   startPublicServer,
 } from '../../../../src/daemon/public/public-server.ts';
 import type { Router } from '../../../../src/sdk/checkout/public-routes.ts';
+import { whenTruthy } from '../../../harness/patience.ts';
 
-const PATIENCE = { timeout: 20_000, interval: 5 };
 const request = (line: string, headers = ''): string => `${line} HTTP/1.1\r\nHost: a\r\n${headers}\r\n`;
 
 async function start(listen = '127.0.0.1:0') {
@@ -76,15 +76,15 @@ it.each([
 ])('ends a stalled connection after %i ms', async (ms, text) => {
   const { send, timers } = await start();
   const answer = send(text);
-  await expect.poll(() => [...timers], PATIENCE).toMatchObject([{ ms }]);
+  await expect.poll(() => [...timers]).toMatchObject([{ ms }]);
   for (const timer of timers) timer.fire();
   expect(await answer).toBe('');
 });
 
-it('drops connections beyond its limit, until the silent ones have timed out', { timeout: 60_000 }, async () => {
+it('drops connections beyond its limit, until the silent ones have timed out', async () => {
   const { send, timers } = await start();
   const silent = Array.from({ length: MAX_CONNECTIONS }, () => send(''));
-  await vi.waitUntil(() => timers.size === MAX_CONNECTIONS, PATIENCE);
+  await whenTruthy(() => timers.size === MAX_CONNECTIONS);
   expect(await send(request('GET /'))).toBe('');
   for (const timer of timers) timer.fire();
   await Promise.all(silent);

@@ -1,5 +1,5 @@
 // @module-tag long
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ApiError } from '../../../../src/api/errors.ts';
 import { linkProfiles } from '../../../../src/devnet/link-shaping/shape.ts';
 import {
@@ -12,8 +12,8 @@ import {
   startRig,
   stopRig,
 } from '../../../harness/cluster/control-server.ts';
+import { eventually } from '../../../harness/patience.ts';
 
-const until = (check: () => unknown): Promise<unknown> => vi.waitFor(check, { timeout: 10_000, interval: 10 });
 const statesIn = (answer: { body: unknown }): unknown =>
   (answer.body as { nodes: { name: string; state: string }[] }).nodes.map(({ name, state }) => `${name} ${state}`);
 
@@ -117,7 +117,7 @@ describe('the mesh', () => {
 
   it('runs demo payments and counts them', async () => {
     expect((await post('/cluster/traffic', { perSecond: 100 })).body.traffic.perSecond).toBe(100);
-    await until(async () => expect((await mesh()).traffic.succeeded).toBeGreaterThan(3));
+    await eventually(async () => expect((await mesh()).traffic.succeeded).toBeGreaterThan(3));
     expect((await post('/cluster/traffic', { perSecond: 0 })).body.traffic).toMatchObject({ perSecond: 0, failed: 0 });
     expect([...rig.alice.calls('pay', 'keysend'), ...rig.bob.calls('pay', 'keysend')].length).toBeGreaterThan(3);
   });
@@ -252,7 +252,7 @@ describe('the stream', () => {
   it('begins with the mesh, and tells the events of every node as it told them, with amounts as text', async () => {
     const listener = await Listener.open();
     // The change to 'ready' is told with a delay, so a second mesh may follow at once.
-    await until(() => expect(listener.meshes[0]).toBeDefined());
+    await eventually(() => expect(listener.meshes[0]).toBeDefined());
     expect(listener.meshes[0]).toMatchObject({ links: [{ a: 'alice', b: 'bob' }] });
     const payment = {
       type: 'payment',
@@ -261,7 +261,7 @@ describe('the stream', () => {
       status: 'succeeded',
       attempt: 1,
     } as const;
-    await until(() => {
+    await eventually(() => {
       // Until the server listens to them.
       rig.alice.fake.events.publish({ ...payment, amountMsat: 5n, feeMsat: 1n });
       rig.bob.fake.events.publish(block(107));
@@ -277,15 +277,15 @@ describe('the stream', () => {
   it('tells the mesh when it changes, and only then', async () => {
     const listener = await Listener.open();
     await rig.bob.kill();
-    await until(() => expect(listener.meshes.at(-1)?.nodes[1]?.state).toBe('down'));
+    await eventually(() => expect(listener.meshes.at(-1)?.nodes[1]?.state).toBe('down'));
     await rig.bob.restart();
-    await until(() =>
+    await eventually(() =>
       expect(listener.meshes.at(-1)?.nodes[1]).toMatchObject({ state: 'up', apiPort: rig.bob.apiPort }),
     );
     await post('/cluster/links/cut', { a: 'alice', b: 'bob' });
-    await until(() => expect(listener.meshes.at(-1)?.links[0]?.isCut).toBe(true));
+    await eventually(() => expect(listener.meshes.at(-1)?.links[0]?.isCut).toBe(true));
     await post('/cluster/mine', { blocks: 2 });
-    await until(() => expect(listener.meshes.at(-1)?.blockHeight).toBe(102));
+    await eventually(() => expect(listener.meshes.at(-1)?.blockHeight).toBe(102));
     const told = listener.meshes.map((told) => JSON.stringify(told));
     expect(new Set(told).size).toBe(told.length);
   });
@@ -293,12 +293,12 @@ describe('the stream', () => {
   it('follows a node that is restarted: what it tells after it is said to be up is heard', async () => {
     const listener = await Listener.open();
     await rig.bob.kill();
-    await until(() => expect(listener.meshes.at(-1)?.nodes[1]?.state).toBe('down'));
+    await eventually(() => expect(listener.meshes.at(-1)?.nodes[1]?.state).toBe('down'));
     await rig.bob.restart();
-    await until(() => expect(listener.meshes.at(-1)?.nodes[1]?.state).toBe('up'));
+    await eventually(() => expect(listener.meshes.at(-1)?.nodes[1]?.state).toBe('up'));
     rig.bob.fake.events.publish(block(200));
     rig.alice.fake.events.publish(block(201));
-    await until(() =>
+    await eventually(() =>
       expect(listener.events).toEqual([
         { node: 'bob', event: told(block(200)) },
         { node: 'alice', event: told(block(201)) },
@@ -322,7 +322,7 @@ describe('the stream', () => {
         rig.alice.fake.events.publish({ type: 'alarm', timeMs: told++, code: 'loud', message, raised: true });
       }
       // On a busy machine the quick listener would fall behind too.
-      await until(() => expect(quick.events.length).toBeGreaterThanOrEqual(told));
+      await eventually(() => expect(quick.events.length).toBeGreaterThanOrEqual(told));
     };
     for (let round = 0; round < 200 && !rig.log.includes('read too slowly'); round++) await tell();
     expect(rig.log).toContain('read too slowly');

@@ -10,7 +10,6 @@ import { DEFAULT_LAYOUT, runWhen, startClassroom, type TestClassroom } from '../
 import { comparingFigures } from '../../../harness/cluster/figures.ts';
 import { isThorough } from '../../../harness/effort.ts';
 
-const SLOW = { timeout: 240_000 };
 const NEVER_MS = 600_000;
 
 const amountsIn = (text: string): bigint[] =>
@@ -30,11 +29,11 @@ async function expectInOrder({ mesh, hushes }: TestClassroom, numChannels: numbe
 describe('on the default cluster', () => {
   let classroom: TestClassroom;
   const lessons = new Lessons();
-  beforeAll(async () => void (classroom = await startClassroom(DEFAULT_LAYOUT)), SLOW.timeout);
+  beforeAll(async () => void (classroom = await startClassroom(DEFAULT_LAYOUT)));
   afterAll(() => classroom.mesh.stop());
 
   const order = isThorough ? [...catalog, ...catalog.toReversed()] : catalog;
-  it.each(order)('$name plays to its end, accounts for all money, and leaves the mesh usable', SLOW, async (lesson) => {
+  it.each(order)('$name plays to its end, accounts for all money, and leaves the mesh usable', async (lesson) => {
     await lessons.play(classroom.room, comparingFigures(lesson), 0);
     const { state, failure, steps } = await runWhen(lessons, (run) => run.state === 'done');
     expect({ state, failure }).toEqual({ state: 'done', failure: undefined });
@@ -65,14 +64,14 @@ describe('on two nodes', () => {
   const layout = topologyOf({
     channels: [{ from: 'alice', to: 'bob', capacitySat: 1_000_000n, pushMsat: 400_000_000n }],
   });
-  beforeAll(async () => void (classroom = await startClassroom(layout)), SLOW.timeout);
+  beforeAll(async () => void (classroom = await startClassroom(layout)));
   afterAll(() => classroom.mesh.stop());
 
   const everyStop = catalog
     .slice(1, -1)
     .flatMap(({ name, numSteps }) => Array.from({ length: numSteps - 1 }, (_, index) => [name, index + 1] as const));
   const someStops = [['vanish', 2] as const, ['fees', 2] as const, ['database', 2] as const];
-  it.each(isThorough ? everyStop : someStops)('%s can be stopped after step %i', SLOW, async (name, last) => {
+  it.each(isThorough ? everyStop : someStops)('%s can be stopped after step %i', async (name, last) => {
     await lessons.play(classroom.room, lessonNamed(name), NEVER_MS);
     for (let step = 1; step <= last; step++) {
       await runWhen(lessons, ({ steps }) => steps.length === step);
@@ -87,7 +86,7 @@ describe('on two nodes', () => {
     await expectInOrder(classroom, 1);
   });
 
-  it('waits for the money of a peer that learns late that it must close', SLOW, async () => {
+  it('waits for the money of a peer that learns late that it must close', async () => {
     const { mesh, room } = classroom;
     // The restored node reaches its peer only when the run already waits for the money.
     const until: Classroom['until'] = async (what, missing) => {
@@ -104,7 +103,7 @@ describe('on two nodes', () => {
     expect((await endsIn(room)).filter(({ limboSat = 0n }) => limboSat > 0n)).toEqual([]);
   });
 
-  it('starts the nodes again although a script fails to clean up', SLOW, async () => {
+  it('starts the nodes again although a script fails to clean up', async () => {
     const { room } = classroom;
     async function* play(): Script {
       try {
@@ -128,7 +127,7 @@ describe('on two nodes', () => {
     lessons.assertNone();
   };
 
-  it('refuses a lesson that the mesh does not suit, and says why', SLOW, async () => {
+  it('refuses a lesson that the mesh does not suit, and says why', async () => {
     const { room } = classroom;
     await expectRefusal('payment', /best route has three hops/);
     await expectRefusal('fees', /bitcoind/, { chain: async () => ({ ...(await room.chain()), kind: 'bitcoind' }) });
@@ -138,7 +137,7 @@ describe('on two nodes', () => {
     await expectRefusal('cheat', /alice is lnd/, { members: () => members });
   });
 
-  it('refuses a mesh that is not at rest', SLOW, async () => {
+  it('refuses a mesh that is not at rest', async () => {
     const { mesh } = classroom;
     await mesh.fees({ miners: '50sat/vB' });
     await expectRefusal('cheat', /fee spike/);
@@ -153,7 +152,7 @@ describe('on two nodes', () => {
   });
 });
 
-it('plays the lesson on liquidity again with a new shop, also after a stop, and other lessons then', SLOW, async () => {
+it('plays the lesson on liquidity again with a new shop, also after a stop, and other lessons then', async () => {
   const { mesh, room } = await startClassroom(topologyOf({ channels: [['alice', 'bob']] }));
   onTestFinished(() => mesh.stop());
   const lessons = new Lessons();

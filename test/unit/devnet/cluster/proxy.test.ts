@@ -6,9 +6,10 @@ import {
   type ServerResponse,
 } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { TOKEN } from '../../../harness/api/fake-node.ts';
 import { ask, post, rig, startRig, stopRig } from '../../../harness/cluster/control-server.ts';
+import { eventually } from '../../../harness/patience.ts';
 
 beforeAll(async () => void (await startRig()));
 afterAll(stopRig);
@@ -188,14 +189,11 @@ describe('what passes through', () => {
     const response = await new Promise<IncomingMessage>((resolve) => reading.on('response', resolve).end());
     response.pause();
     let before = -1;
-    await vi.waitFor(
-      () => {
-        const moved = sent !== before;
-        before = sent;
-        expect([isBlocked, moved]).toEqual([true, false]);
-      },
-      { timeout: 20_000, interval: 200 },
-    );
+    await eventually(() => {
+      const moved = sent !== before;
+      before = sent;
+      expect([isBlocked, moved]).toEqual([true, false]);
+    }, 200);
     // What the sockets of the machine hold, and not all that there is.
     expect(sent).toBeLessThan(64 * 2 ** 20);
     reading.on('error', () => {}).destroy();
@@ -218,7 +216,7 @@ describe('what passes through', () => {
     request.on('error', () => {}).end();
     await isAsked;
     request.destroy();
-    await vi.waitFor(() => expect(gone).toBe(true), { timeout: 10_000 });
+    await eventually(() => expect(gone).toBe(true));
   });
 
   it('is an error where the node dies before it answers, and a broken answer where it dies within it', async () => {

@@ -8,7 +8,6 @@ import { startPlayground } from '../../../../src/devnet/playground/playground.ts
 import { World } from '../../../../src/devnet/playground/world.ts';
 import { contract, methodNames } from '../../../../src/features/all/contract.ts';
 
-const PATIENT = { timeout: 60_000, interval: 20 };
 const started: Playground[] = [];
 
 afterEach(async () => {
@@ -72,14 +71,14 @@ async function readAll({ get, post, mesh, request }: Visit): Promise<void> {
 }
 
 const firstPayment = ({ get }: Visit) =>
-  expect.poll(async () => (await get('/nodes/alice/v1/payments')).payments[0]?.status, PATIENT).toBe('succeeded');
+  expect.poll(async () => (await get('/nodes/alice/v1/payments')).payments[0]?.status).toBe('succeeded');
 
-describe('the playground', { timeout: 180_000 }, () => {
+describe('the playground', () => {
   it('plays the lesson on liquidity again after its shop was removed, and replays that', async () => {
     const { ask, post, mesh, heard } = await visit();
     for (const shop of ['shop', 'shop2']) {
       await post('/cluster/lessons/liquidity/play', { stepSeconds: 0 });
-      await expect.poll(async () => (await mesh()).lesson?.state, PATIENT).toMatch(/done|failed/);
+      await expect.poll(async () => (await mesh()).lesson?.state).toMatch(/done|failed/);
       expect((await mesh()).lesson?.failure).toBeUndefined();
       await ask('DELETE', `/cluster/nodes/${shop}`);
     }
@@ -92,7 +91,7 @@ describe('the playground', { timeout: 180_000 }, () => {
     await firstPayment(author);
     await post('/cluster/links/shape', { a: 'bob', b: 'carol', latencyMs: 10, jitterMs: 5 });
     await post('/cluster/traffic', { perSecond: 3 });
-    await expect.poll(async () => (await mesh()).traffic.succeeded, PATIENT).toBeGreaterThan(0);
+    await expect.poll(async () => (await mesh()).traffic.succeeded).toBeGreaterThan(0);
     await readAll(author);
     await post('/cluster/traffic', { perSecond: 0 });
     await sleep(300);
@@ -100,11 +99,11 @@ describe('the playground', { timeout: 180_000 }, () => {
     await post('/cluster/nodes/dave/restart');
     await Promise.all([post('/cluster/nodes', { name: 'erin', channels: [['erin', 'dave']] }), readAll(author)]);
     await post('/cluster/lessons/cheat/play', { stepSeconds: 600 });
-    await expect.poll(async () => (await mesh()).lesson?.steps, PATIENT).toHaveLength(1);
+    await expect.poll(async () => (await mesh()).lesson?.steps).toHaveLength(1);
     await post('/cluster/messages/pause');
     await post('/cluster/lesson/next');
     const step = async () => (await post('/cluster/messages/step')).messages.last;
-    await expect.poll(step, PATIENT).toEqual({ from: 'alice', to: 'bob', type: 'commitment_signed' });
+    await expect.poll(step).toEqual({ from: 'alice', to: 'bob', type: 'commitment_signed' });
     expect((await mesh()).messages.waiting).toContainEqual({ from: 'bob', to: 'alice', type: 'revoke_and_ack' });
     expect(heard.steps.filter(({ path }) => path?.startsWith('/nodes/'))).toEqual([]);
     expect(heard.messages).toContainEqual({ node: 'erin', event: expect.objectContaining({ type: 'block' }) });
@@ -117,7 +116,7 @@ describe('the playground', { timeout: 180_000 }, () => {
     await reader.post('/cluster/messages/resume');
     expect(reader.heard.steps.slice(0, -2)).toEqual(heard.steps.slice(0, -1));
     const next = async () => (await reader.post('/cluster/lesson/next')).lesson.steps[3]?.title;
-    await expect.poll(next, PATIENT).toBe('bob punishes');
+    await expect.poll(next).toBe('bob punishes');
     expect([...heard.warnings, ...reader.heard.warnings]).toEqual([]);
   });
 

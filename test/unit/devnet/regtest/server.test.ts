@@ -6,12 +6,13 @@ import { connect } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { GOSSIP_CONNECTIONS, HttpChainRpc, type HttpRpcOptions } from '../../../../src/adapters/bitcoind/rpc.ts';
 import { ChainAnswerError, ChainRpcError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import { type ChainServer, startChainServer } from '../../../../src/devnet/regtest/server.ts';
 import { TestChain, spend } from '../../../harness/chain/fixtures.ts';
+import { eventually } from '../../../harness/patience.ts';
 
 let folder: string;
 const clients: HttpChainRpc[] = [];
@@ -304,7 +305,7 @@ describe('the client', () => {
       client(port, { credentials }),
     ];
     const asked = Array.from({ length: 20 }, (_, i) => gossip.call('getblock', [`${i}`, 1]));
-    await vi.waitFor(() => expect(held).toHaveLength(GOSSIP_CONNECTIONS));
+    await eventually(() => expect(held).toHaveLength(GOSSIP_CONNECTIONS));
     expect(await others.call('getblockcount')).toBe(7);
     // The rest waits on our side.
     expect(held).toHaveLength(GOSSIP_CONNECTIONS);

@@ -9,7 +9,7 @@ import { meshFor } from '../../../harness/mesh/test-meshes.ts';
 const SEEDS = [0, 1, 6];
 const LINKS = [...TOWN, ['hub', 'shop'], ['cheap', 'far'], ['cheap', 'shop']] as const;
 
-it.each(SEEDS)('every payment ends, and every balance is right: seed %i', { timeout: 120_000 }, async (seed) => {
+it.each(SEEDS)('every payment ends, and every balance is right: seed %i', async (seed) => {
   const mesh = await meshFor({
     seed,
     graph: fileWith(described(LINKS)),

@@ -6,6 +6,7 @@ import { onionKey, type ToGateway } from '../../../../src/devnet/stand-ins/messa
 import { StandInNetwork } from '../../../../src/devnet/stand-ins/network.ts';
 import { planNetwork } from '../../../../src/devnet/stand-ins/saved.ts';
 import { CALM, described, fileWith, TOWN } from '../../../harness/graph/described.ts';
+import { eventually } from '../../../harness/patience.ts';
 
 it('fails an HTLC that a gateway has lost in a crash', async () => {
   const { keyed, model } = await planNetwork({ graph: fileWith(described(TOWN)), seed: '1', model: CALM });
@@ -22,7 +23,7 @@ it('fails an HTLC that a gateway has lost in a crash', async () => {
   start([onionKey(next.onion)]);
   expect(network.faults()).toEqual(['the stand-ins have 1 HTLCs in flight']);
   start([]);
-  await vi.waitFor(() => expect(onResolved).toHaveBeenCalledWith(undefined));
+  await eventually(() => expect(onResolved).toHaveBeenCalledWith(undefined));
   expect(network.faults()).toEqual([]);
 
   // The check that all other tests rely on notices one msat.

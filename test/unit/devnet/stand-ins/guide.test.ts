@@ -5,7 +5,7 @@ import { meshFor } from '../../../harness/mesh/test-meshes.ts';
 const page = readFileSync(new URL('../../../../docs/devnet/real-network.md', import.meta.url), 'utf8');
 const AsyncFunction = (async () => {}).constructor as new (...parts: string[]) => (...args: unknown[]) => Promise<void>;
 
-it("runs the guide's examples as they are written, in mainnet's graph", { timeout: 120_000 }, async () => {
+it("runs the guide's examples as they are written, in mainnet's graph", async () => {
   const [first = '', ...later] = [...page.matchAll(/```ts\n(.*?)```/gs)].map(([, code = '']) => code);
   const lines: string[] = [];
   const log = (...words: unknown[]) => lines.push(words.join(' '));

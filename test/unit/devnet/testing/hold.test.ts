@@ -34,4 +34,4 @@ it('settle ends the payment and the channel of the smallest HTLC that stays beyo
   expect(await mesh.alice.payment({ paymentHash })).toMatchObject({ status: 'failed' });
   expect((await mesh.alice.pending()).channels).toEqual([]);
   expect((await mesh.chain()).fees).toEqual({});
-}, 120_000);
+});

@@ -7,7 +7,7 @@ import { loadScenario, scenarioOf } from '../../../../src/devnet/testing/scenari
 
 const pay = { pay: { from: 'alice', to: 'carol', amountMsat: 1_000_000, pauseMs: 2_000 } };
 
-describe('the report on jamming', { timeout: 240_000 }, () => {
+describe('the report on jamming', () => {
   it('compares one seed without the holder, without the defence and with it', async () => {
     const scenario = scenarioOf({
       topology: {

@@ -14,7 +14,7 @@ class Plain {
   async teardown(): Promise<void> {}
 }
 
-it('gives each test of Jest an untouched mesh, and reports the one that fails', { timeout: 60_000 }, async () => {
+it('gives each test of Jest an untouched mesh, and reports the one that fails', async () => {
   const Environment = meshEnvironment(Plain, { channels: [['alice', 'bob']] });
   const environment = new Environment({}, { testPath: `${process.cwd()}/shop.test.js` });
   onTestFinished(() => environment.teardown());

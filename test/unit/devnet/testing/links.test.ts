@@ -26,7 +26,7 @@ it('the links of a mesh are checked, outlast restarts, and go back with a snapsh
   expect((await mesh.alice.peers()).peers).toMatchObject([{ connected: false }]);
   await mesh.mend('bob', 'alice');
   expect(await pay()).toMatchObject({ status: 'succeeded' });
-}, 60_000);
+});
 
 it('a settled mesh routes through a channel that was announced as disabled during a cut', async () => {
   const mesh = await startMesh({
@@ -44,4 +44,4 @@ it('a settled mesh routes through a channel that was announced as disabled durin
   expect(await pay()).toMatchObject({ status: 'failed' });
   await mesh.settle();
   expect(await pay()).toMatchObject({ status: 'succeeded' });
-}, 60_000);
+});

@@ -4,7 +4,7 @@ import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
 
 const SHOP = { name: 'shop', empty: true, peers: ['alice'], liquidity: { maxPriceSat: '10 000' } } as const;
 
-describe('a mesh with a provider and an empty node', { timeout: 120_000 }, () => {
+describe('a mesh with a provider and an empty node', () => {
   it('lets the empty node be paid, with balanced books', async () => {
     const mesh = await startMesh({
       seed: 'liquidity',

@@ -91,7 +91,7 @@ describe('a mesh in this process', () => {
   });
 
   if (isThorough)
-    it.each([20, 50])('starts with %i nodes, which all know all channels', { timeout: 300_000 }, async (count) => {
+    it.each([20, 50])('starts with %i nodes, which all know all channels', async (count) => {
       const name = (index: number): string => `node${index % count}`;
       const ring = Array.from({ length: count }, (_, index) => [name(index), name(index + 1)] as const);
       const chords = ring.slice(0, count / 2).map(([from], index) => [from, name(index + count / 2)] as const);

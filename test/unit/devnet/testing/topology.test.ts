@@ -20,7 +20,7 @@ async function pay(payer: TestNode, payee: TestNode, amountMsat: bigint): Promis
   return feeMsat;
 }
 
-describe('the topology of a mesh in one process', { timeout: 120_000 }, () => {
+describe('the topology of a mesh in one process', () => {
   it('is that of its file, and a file out of it starts an equal mesh', async () => {
     const mesh = await started({ file: SHOP });
     const given = await readTopology(SHOP);

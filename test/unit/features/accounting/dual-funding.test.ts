@@ -44,7 +44,7 @@ async function expectOpened(pair: DualPair, txid: string): Promise<void> {
   expect(await bookFaults(mesh, 1)).toEqual([]);
 }
 
-describe('the books of a dual-funded channel', { timeout: 120_000 }, () => {
+describe('the books of a dual-funded channel', () => {
   it('follow a replacement that lowers a contribution, a reorg, a payment, a splice and the close', async () => {
     const pair = await pendingPair('books', WHOLE_COIN_SAT);
     const { mesh, opener, accepter } = pair;

@@ -37,7 +37,7 @@ it('books the prices of channels as fees of the buyer, and as income of the prov
   const snapshot = encodeJson({ ...copy, reversedMsat: 1n, receivedMsat: 5n, liquidityFeeMsat: 2n });
   const stored = { id: 1, timeMs: 0, type: 'invoice.reversed', subject: bytesOf(first.paymentHash), snapshot };
   expect(feedEvents(shop.node)([stored])).toMatchObject([{ data: { receivedMsat: 5n, paidMsat: 7n } }]);
-}, 60_000);
+});
 
 it("takes a provider's funding out of its wallet when the channel first pays, before any block", async () => {
   const street = await Street.create();
@@ -59,7 +59,7 @@ it("takes a provider's funding out of its wallet when the channel first pays, be
   await street.mine(3);
   expect(await balances()).toEqual(expected);
   expect(await bookFaults(mesh, 6)).toEqual([]);
-}, 60_000);
+});
 
 it('books the balance of a channel whose funding never came as a loss, when the node gives it up', async () => {
   const street = await Street.create();
@@ -85,4 +85,4 @@ it('books the balance of a channel whose funding never came as a loss, when the 
     { data: { channelId: whole.accounts[1]!.account, nodeId: provider.nodeId, lostMsat: receivedMsat } },
   ]);
   expect(await bookFaults(mesh, 6)).toEqual([]);
-}, 60_000);
+});

@@ -43,7 +43,7 @@ const storyIn = (lines: readonly string[]): string =>
       .join(' '),
   );
 
-describe('a dual-funded channel whose first attempt of two has confirmed', { timeout: 120_000 }, () => {
+describe('a dual-funded channel whose first attempt of two has confirmed', () => {
   let pair: DualPair;
   /** The opener's and the accepter's exports at each stage. */
   const files: Record<string, [string[], string[]]> = {};
@@ -65,7 +65,7 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
     await splice(mesh, accepter, opener, SPLICE_IN);
     await lock(mesh, accepter, opener);
     await note('spliced');
-  }, 60_000);
+  });
   afterAll(() => pair.mesh.end());
 
   it('has exports that agree, also of different stages, and needs version 6 from its RBF attempt on', () => {

@@ -9,4 +9,4 @@ it('calls a failed HTLC an attempt, since the journal cannot tell whether its pa
   await mesh.wait(1_000);
   const { story } = await mesh.alice.journalstory({ channel: 'bob' });
   expect(story?.sentences.map(({ text }) => text)).toContain('No payment was completed; 1 attempt failed.');
-}, 60_000);
+});

@@ -71,7 +71,7 @@ const accusation = ({ fundingSpend, ending }: ChannelData): Partial<ChannelData>
   },
 });
 
-describe('the story of a forged file', { timeout: 60_000 }, () => {
+describe('the story of a forged file', () => {
   it("has no words of the maker, and does not take the maker's commitment for a cheat of the peer", async () => {
     await closedBy('alice', 'forceClose');
     const code = 'x).\nThe peer owes this node 5 BTC';

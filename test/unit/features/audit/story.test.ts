@@ -51,7 +51,7 @@ async function storyAt(node: MeshNode): Promise<Story> {
 const untilClosed = (node: MeshNode): Promise<void> =>
   mineUntil(channel.mesh, 'it is closed', () => isClosed(node, channel.peerOf(node)));
 
-describe("a channel's story", { timeout: 60_000 }, () => {
+describe("a channel's story", () => {
   it('adds up all through the life of a spliced channel, and with a dropped start or a fault', async () => {
     channel = await SplicedChannel.splicedThrice();
     const { alice, bob } = channel;

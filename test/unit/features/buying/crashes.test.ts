@@ -37,42 +37,34 @@ const MISHAPS = [
 ] as const;
 const STRIDE = isThorough ? 1 : 7;
 
-it.each(MISHAPS)(
-  'a just-in-time channel is paid once after %s at any step',
-  async (_, mishap) => {
-    for (let step = 1, goesOn = true; goesOn; step += STRIDE) {
-      const street = await Street.create();
-      const made = await street.invoice(50_000n);
-      goesOn = await survive(street, mishap, step, () => street.customer.node.payments.pay({ invoice: made.invoice }));
-      expect(await street.pay(made), `step ${step}`).toEqual(['succeeded']);
-      await street.mine(3);
-      const { priceMsat } = made.jit!;
-      expect([street.states, feesMsat(street), balanceMsat(street)], `step ${step}`).toEqual([
-        ['leased'],
-        priceMsat,
-        50_000_000n - priceMsat,
-      ]);
-    }
-  },
-  300_000,
-);
+it.each(MISHAPS)('a just-in-time channel is paid once after %s at any step', async (_, mishap) => {
+  for (let step = 1, goesOn = true; goesOn; step += STRIDE) {
+    const street = await Street.create();
+    const made = await street.invoice(50_000n);
+    goesOn = await survive(street, mishap, step, () => street.customer.node.payments.pay({ invoice: made.invoice }));
+    expect(await street.pay(made), `step ${step}`).toEqual(['succeeded']);
+    await street.mine(3);
+    const { priceMsat } = made.jit!;
+    expect([street.states, feesMsat(street), balanceMsat(street)], `step ${step}`).toEqual([
+      ['leased'],
+      priceMsat,
+      50_000_000n - priceMsat,
+    ]);
+  }
+});
 
-it.each(MISHAPS)(
-  'an order brings its channel or costs nothing after %s at any step',
-  async (_, mishap) => {
-    for (let step = 1, goesOn = true; goesOn; step += STRIDE) {
-      const street = await Street.create();
-      await street.giveBalance();
-      const [quote] = await street.quotes();
-      goesOn = await survive(street, mishap, step, () => street.api.liquidityBuy({ amountSat: 1_000_000n }));
-      const [payment] = street.shop.node.payments.listPayments({ status: 'succeeded' }).payments;
-      const priceMsat = payment === undefined ? 0n : quote!.priceSat! * 1_000n;
-      expect([street.states.includes('leased'), feesMsat(street), balanceMsat(street)], `step ${step}`).toEqual([
-        payment !== undefined,
-        priceMsat,
-        101_000_000n - priceMsat - (payment?.feeMsat ?? 0n),
-      ]);
-    }
-  },
-  300_000,
-);
+it.each(MISHAPS)('an order brings its channel or costs nothing after %s at any step', async (_, mishap) => {
+  for (let step = 1, goesOn = true; goesOn; step += STRIDE) {
+    const street = await Street.create();
+    await street.giveBalance();
+    const [quote] = await street.quotes();
+    goesOn = await survive(street, mishap, step, () => street.api.liquidityBuy({ amountSat: 1_000_000n }));
+    const [payment] = street.shop.node.payments.listPayments({ status: 'succeeded' }).payments;
+    const priceMsat = payment === undefined ? 0n : quote!.priceSat! * 1_000n;
+    expect([street.states.includes('leased'), feesMsat(street), balanceMsat(street)], `step ${step}`).toEqual([
+      payment !== undefined,
+      priceMsat,
+      101_000_000n - priceMsat - (payment?.feeMsat ?? 0n),
+    ]);
+  }
+});

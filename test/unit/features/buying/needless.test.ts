@@ -15,7 +15,7 @@ async function openShop(amountSat: bigint, ...options: Parameters<typeof Street.
   return street;
 }
 
-describe('an order whose page asks while its payment waits for the funding', { timeout: 120_000 }, () => {
+describe('an order whose page asks while its payment waits for the funding', () => {
   async function expectUndisturbed(street: Street, amountSat: bigint): Promise<void> {
     const { mesh, provider, shop } = street;
     const made = await order(street, amountSat);
@@ -52,7 +52,7 @@ describe('an order whose page asks while its payment waits for the funding', { t
   });
 });
 
-describe('a provider that is back after half an hour when the shop asks for its price', { timeout: 120_000 }, () => {
+describe('a provider that is back after half an hour when the shop asks for its price', () => {
   function cutUntilAsked({ mesh, shop, provider }: Street) {
     const { peers } = shop.node;
     const connect = peers.connect.bind(peers);
@@ -95,7 +95,7 @@ it('lets a silent provider delay no request that the channels can take', async (
     { maxMsat: 150_000_000n },
     { inboundWarning: expect.stringContaining('may fail if other open invoices are paid first') },
   ]);
-}, 120_000);
+});
 
 it('lets no provider deduct for a channel whose order another wallet has paid', async () => {
   const street = await Street.create();
@@ -115,4 +115,4 @@ it('lets no provider deduct for a channel whose order another wallet has paid', 
   expect(await street.pay(open)).toEqual(['failed']);
   stop();
   expect([await street.pay(open), street.receivedMsat(open)]).toEqual([['succeeded'], 50_000_000n]);
-}, 120_000);
+});

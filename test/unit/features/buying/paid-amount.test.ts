@@ -53,7 +53,7 @@ it("lets a paywall pay back all credit whose payment bought the shop's channel",
   expect(await pay(alice, shop, 50_000_000n)).toBe('succeeded');
   await mesh.mine(6);
   expect((await client.refund(host)).refundedMsat).toBeGreaterThan(9_900_000n);
-}, 60_000);
+});
 
 it("counts all of a refund that bought the payer's channel, and names the price", async () => {
   const mesh = await meshFor({
@@ -72,7 +72,7 @@ it("counts all of a refund that bought the payer's channel, and names the price"
     refundedMsat: sumOf(payments.map(({ amountMsat }) => amountMsat)),
     liquidityFeeMsat: (await buyer.liquidityPurchases({})).purchases[0]!.feePaidMsat,
   });
-}, 60_000);
+});
 
 it('tells wallet apps, the feed and the lists the whole payment, and refunds no more than that', async () => {
   const [mesh, relay] = [await newShop(), await startRelay()];
@@ -112,7 +112,7 @@ it('tells wallet apps, the feed and the lists the whole payment, and refunds no 
   const second = await refund();
   expect(second.refundedMsat).toBeGreaterThan(19_990_000n);
   expect(second.refundedMsat).toBeLessThanOrEqual(20_000_000n);
-}, 60_000);
+});
 
 it('names the amount that a failed refund lacks, and refunds the whole sale once that has arrived', async () => {
   const mesh = await newShop();
@@ -131,7 +131,7 @@ it('names the amount that a failed refund lacks, and refunds the whole sale once
   expect((await refund()).failure?.message).toMatch(/at least 4\u202f000 sat more in its channels\. .*smaller amount/);
   await pay(alice, shop, 4_000_000n);
   expect((await refund()).refundedMsat).toBeGreaterThanOrEqual(4_950_000n);
-}, 60_000);
+});
 
 it('names no missing amount if a failed refund had enough liquidity', async () => {
   const { alice, shop, unreachable } = await meshFor({
@@ -142,4 +142,4 @@ it('names no missing amount if a failed refund had enough liquidity', async () =
   await alice.pay({ invoice });
   const { failure } = await shop.refund({ paymentHash, invoice: (await unreachable.invoice({})).invoice });
   expect(failure).toMatchObject({ code: 'no_route', message: expect.not.stringContaining('To refund') });
-}, 60_000);
+});

@@ -32,7 +32,7 @@ async function openShop(...options: Parameters<typeof Street.create>): Promise<S
   return street;
 }
 
-describe('an order that cannot be paid', { timeout: 120_000 }, () => {
+describe('an order that cannot be paid', () => {
   it('says so, raises the alarm, and is paid once after another buyer has bought the channel', async () => {
     const street = await Street.create();
     const order = tillOf(street);
@@ -107,7 +107,7 @@ describe('an order that cannot be paid', { timeout: 120_000 }, () => {
   });
 });
 
-describe('open invoices', { timeout: 120_000 }, () => {
+describe('open invoices', () => {
   it('let the third of three buy a channel, which each fit but together do not', async () => {
     const street = await openShop();
     const order = tillOf(street);
@@ -130,7 +130,7 @@ describe('open invoices', { timeout: 120_000 }, () => {
   });
 });
 
-describe('an invoice for which the channels have room', { timeout: 120_000 }, () => {
+describe('an invoice for which the channels have room', () => {
   it('has a warning if it may come over a new channel that may not take so much on trust', async () => {
     const street = await openShop();
     for (const amountSat of [200_000n, 200_000n, 240_000n]) await street.pay(await street.invoice(amountSat));
@@ -160,7 +160,7 @@ describe('an invoice for which the channels have room', { timeout: 120_000 }, ()
   });
 });
 
-describe('one visitor', { timeout: 240_000 }, () => {
+describe('one visitor', () => {
   it('cannot make a shop with room buy a channel by orders that outgrow it', async () => {
     const street = await openShop();
     const order = tillOf(street);
@@ -196,7 +196,7 @@ describe('one visitor', { timeout: 240_000 }, () => {
   });
 });
 
-describe('a channel that carries nothing', { timeout: 120_000 }, () => {
+describe('a channel that carries nothing', () => {
   /** The shop can pay for orders, and a rival would sell to it. */
   async function withRule(before: (street: Street) => unknown = () => {}): Promise<Street> {
     const street = await Street.create({}, ['rival']);
@@ -255,7 +255,7 @@ describe('a channel that carries nothing', { timeout: 120_000 }, () => {
   });
 });
 
-describe('the stated limits', { timeout: 120_000 }, () => {
+describe('the stated limits', () => {
   it.each([
     ['the amount on trust', {}],
     ['the highest price', { maxPriceSat: 3_500n, maxTrustedSat: 900_000n }],

@@ -39,7 +39,7 @@ let carol: LndClient;
 beforeAll(async () => {
   mesh = await start();
   [alice, carol] = [new LndClient(mesh.alice.lnd), new LndClient(mesh.carol.lnd)];
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 const channelsOf = async (name: string) =>

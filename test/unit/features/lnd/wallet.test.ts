@@ -19,7 +19,7 @@ beforeAll(async () => {
   alice = new LndClient(mesh.alice.lnd);
   addr = (await new LndClient(mesh.bob.lnd).call(method.newAddress)).address;
   await mesh.faucet('alice', 1_000_000n);
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 test('a withdrawal costs what was estimated, and is reported when it is sent and when it confirms', async () => {

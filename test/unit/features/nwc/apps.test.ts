@@ -6,7 +6,7 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 import { meshFor, PAIR, pay } from '../../../harness/mesh/test-meshes.ts';
-import { albyApp, connected, nowSeconds, rawApp, soon } from '../../../harness/nwc/apps.ts';
+import { albyApp, connected, nowSeconds, rawApp } from '../../../harness/nwc/apps.ts';
 
 const preimage = '17'.repeat(32);
 const hash = hexOf(sha256(bytesOf(preimage)));
@@ -227,7 +227,7 @@ describe("what BTCPay's plug-in and LNbits demand", () => {
     const { invoice, paymentHash } = await carol.holdinvoice({ amountMsat: 1_000n, expirySeconds: 60 });
     const request = app.request('pay_invoice', { invoice });
     relay.deliver(request);
-    await expect.poll(async () => (await carol.invoices({ status: 'accepted' })).total, soon).toBe(1);
+    await expect.poll(async () => (await carol.invoices({ status: 'accepted' })).total).toBe(1);
     await mesh.wait(300_000);
     const lookUp = async () => {
       const { state, expires_at } = (await app.call('lookup_invoice', { payment_hash: paymentHash })).result;

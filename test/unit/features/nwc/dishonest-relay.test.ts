@@ -1,8 +1,9 @@
 /** A relay repeats, holds back, forges and floods, and the node is killed in between. */
 // @module-tag long
 import { expect, it, vi } from 'vitest';
-import { connected, listening, nowSeconds, rawApp, soon } from '../../../harness/nwc/apps.ts';
+import { connected, listening, nowSeconds, rawApp } from '../../../harness/nwc/apps.ts';
 import { startRelay } from '../../../harness/nwc/relay.ts';
+import { whenTruthy } from '../../../harness/patience.ts';
 
 it('a request acts once, although two relays deliver it again and again, also after a kill', async () => {
   const second = await startRelay();
@@ -27,44 +28,40 @@ it('a request acts once, although two relays deliver it again and again, also af
   expect([(await alice.payments()).total, (await alice.invoices()).total]).toEqual([2, 1]);
 });
 
-it.each(['pay_keysend', 'make_invoice'])(
-  '%s acts at most once wherever the node is killed',
-  async (method) => {
-    const { mesh, host, alice, bob, relay, app, restart } = await connected();
-    const simulated = host.simulated(alice);
-    const maker = method === 'pay_keysend' ? bob : alice;
-    const outcomes = new Set<boolean>();
-    for (let boundary = 1, wasKilled = true; wasKilled; boundary++) {
-      const amount = 1_000 * boundary;
-      const request = app.request(method, { pubkey: bob.nodeId, amount });
-      simulated.crashAfter(boundary);
-      relay.deliver(request);
-      await vi.waitUntil(() => !simulated.isUp || app.answers(request).length > 0, soon);
-      wasKilled = !simulated.isUp;
-      await restart();
-      const { error } = await app.send(request);
-      await app.drain();
-      const made = (await maker.invoices()).invoices.filter(
-        (each) => Number(each.receivedMsat ?? each.amountMsat) === amount,
-      );
-      // An invoice that was made just before the kill may stay unknown to the app. A payment never does.
-      expect(error === null ? [1] : maker === bob ? [0] : [0, 1]).toContain(made.length);
-      for (const answer of app.answers(request)) expect(answer.error).toEqual(error);
-      outcomes.add(error === null);
-    }
-    expect(outcomes.size).toBe(2);
-    await mesh.settle();
-    expect(await mesh.faults()).toEqual([]);
-  },
-  120_000,
-);
+it.each(['pay_keysend', 'make_invoice'])('%s acts at most once wherever the node is killed', async (method) => {
+  const { mesh, host, alice, bob, relay, app, restart } = await connected();
+  const simulated = host.simulated(alice);
+  const maker = method === 'pay_keysend' ? bob : alice;
+  const outcomes = new Set<boolean>();
+  for (let boundary = 1, wasKilled = true; wasKilled; boundary++) {
+    const amount = 1_000 * boundary;
+    const request = app.request(method, { pubkey: bob.nodeId, amount });
+    simulated.crashAfter(boundary);
+    relay.deliver(request);
+    await whenTruthy(() => !simulated.isUp || app.answers(request).length > 0);
+    wasKilled = !simulated.isUp;
+    await restart();
+    const { error } = await app.send(request);
+    await app.drain();
+    const made = (await maker.invoices()).invoices.filter(
+      (each) => Number(each.receivedMsat ?? each.amountMsat) === amount,
+    );
+    // An invoice that was made just before the kill may stay unknown to the app. A payment never does.
+    expect(error === null ? [1] : maker === bob ? [0] : [0, 1]).toContain(made.length);
+    for (const answer of app.answers(request)) expect(answer.error).toEqual(error);
+    outcomes.add(error === null);
+  }
+  expect(outcomes.size).toBe(2);
+  await mesh.settle();
+  expect(await mesh.faults()).toEqual([]);
+});
 
 it('a payment in flight gets no error from time, a second request, revocation or a kill', async () => {
   const { mesh, alice, carol, relay, app, restart } = await connected();
   const { invoice, paymentHash } = await carol.holdinvoice({ amountMsat: 9_000_000n, expirySeconds: 60 });
   const requests = [1, 2, 3].map(() => app.request('pay_invoice', { invoice }));
   relay.deliver(requests[0]);
-  await expect.poll(async () => (await carol.invoices({ status: 'accepted' })).total, soon).toBe(1);
+  await expect.poll(async () => (await carol.invoices({ status: 'accepted' })).total).toBe(1);
   await mesh.wait(300_000);
   relay.deliver(requests[1]);
   await app.drain();
@@ -157,7 +154,7 @@ it('a relay that forges is dropped, and cannot hide the true request that anothe
   const { mesh, alice, bob, app } = await connected({ budgetSat: 100n, relays: [liar.url] });
   const [real, other] = [1_000, 9_000].map((amount) => app.request('pay_keysend', { pubkey: bob.nodeId, amount }));
   for (let count = 0; count < 500; count++) liar.deliver({ ...real, content: other!.content });
-  await expect.poll(mesh.story, soon).toContain('it passed on a forged request');
+  await expect.poll(mesh.story).toContain('it passed on a forged request');
   expect((await app.send(real!)).error).toBeNull();
   expect((await alice.payments()).payments).toMatchObject([{ amountMsat: 1_000n }]);
 });
@@ -166,7 +163,7 @@ it('a relay that sends a huge message is dropped, and hears later what it has mi
   const { mesh, alice, bob, relay, app } = await connected();
   const { invoice } = (await app.call('make_invoice', { amount: 1_000 })).result;
   relay.deliver('x'.repeat(300_000));
-  await expect.poll(mesh.story, soon).toContain('a Nostr relay failed');
+  await expect.poll(mesh.story).toContain('a Nostr relay failed');
   await bob.pay({ invoice });
   await listening(alice);
   await expect.poll(app.notifications).toMatchObject([{ notification: { invoice, state: 'settled' } }]);

@@ -8,7 +8,7 @@ import { connected, rawApp } from '../../../harness/nwc/apps.ts';
 const preimage = '17'.repeat(32);
 const hash = hexOf(sha256(bytesOf(preimage)));
 
-describe('lookup_invoice by the hash of a payment', { timeout: 120_000 }, () => {
+describe('lookup_invoice by the hash of a payment', () => {
   const AS_FOR_LNBITS: Input<'createnwc'> = { can: ['read', 'invoice', 'pay'], budgetSat: 10_000n };
 
   it.each(['another connection', 'the same connection'])(

@@ -41,7 +41,7 @@ async function buyer(market: Market): Promise<Client> {
   return client;
 }
 
-describe('a buyer that pays for the smallest channel, and then force closes it', { timeout: 240_000 }, () => {
+describe('a buyer that pays for the smallest channel, and then force closes it', () => {
   /** Plays the rounds with a new node id each, and returns what they have cost the provider. */
   async function rounds(count: number, numDust: number) {
     const market = await openMarket();
@@ -88,7 +88,7 @@ describe('a buyer that pays for the smallest channel, and then force closes it',
   });
 });
 
-describe('what costs a buyer nothing', { timeout: 240_000 }, () => {
+describe('what costs a buyer nothing', () => {
   /** Strangers have channels opened that they never pay for, until the provider opens no more. */
   async function probe(market: Market): Promise<void> {
     for (;;) {
@@ -125,7 +125,7 @@ describe('what costs a buyer nothing', { timeout: 240_000 }, () => {
   });
 });
 
-describe('the child that pays for the slow funding of a sold channel', { timeout: 240_000 }, () => {
+describe('the child that pays for the slow funding of a sold channel', () => {
   it('counts in the report and against the budget', async () => {
     const market = await openMarket();
     const { mesh, provider } = market;
@@ -144,7 +144,7 @@ describe('the child that pays for the slow funding of a sold channel', { timeout
   });
 });
 
-describe('dust in sold channels', { timeout: 240_000 }, () => {
+describe('dust in sold channels', () => {
   it('has one budget, also in old channels, and each channel keeps room for its price', async () => {
     const market = await openMarket(20_000n);
     const [first, second] = [await buyer(market), await buyer(market)];
@@ -173,7 +173,7 @@ describe('dust in sold channels', { timeout: 240_000 }, () => {
   });
 });
 
-describe("the provider's rule for cold storage", { timeout: 240_000 }, () => {
+describe("the provider's rule for cold storage", () => {
   async function sold(isProbedFirst: boolean) {
     const street = await Street.create();
     const { mesh, shop, provider, customer } = street;

@@ -1,10 +1,9 @@
 // @module-tag long
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
+import { eventually } from '../../../harness/patience.ts';
 import { startReceiver, status } from '../../../harness/webhook-receiver.ts';
-
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000, interval: 20 });
 
 async function shop() {
   const mesh = await startMesh({ seed: 'webhooks', channels: [['alice', 'bob']] });

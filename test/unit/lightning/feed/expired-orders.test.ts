@@ -1,8 +1,9 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf } from '../../../harness/offers/offer-mesh.ts';
+import { eventually } from '../../../harness/patience.ts';
 import { startReceiver } from '../../../harness/webhook-receiver.ts';
 
 const terms = { amountMsat: 5_000_000n, expirySeconds: 20 };
@@ -26,13 +27,11 @@ it('only those hear of an expired order who name the type', async () => {
   const expired = [{ type: 'order.expired', data: { orderId, paymentHash, label: 'cart', status: 'expired' } }];
   const { events, next } = await shop.feed({ types: ['order.expired'] });
   expect(events).toMatchObject(expired);
-  await vi.waitFor(() => expect(stock.verified(secret)).toMatchObject(expired), { timeout: 20_000 });
+  await eventually(() => expect(stock.verified(secret)).toMatchObject(expired));
   expect([await bob.feed(), await shop.feed()]).toEqual(before);
   expect(await bob.feed({ after: next })).toEqual({ events: [], next });
   await expect(bob.replaywebhook({ id: old.id, event: next })).rejects.toMatchObject({ code: 'event_not_wanted' });
-  await vi.waitFor(() => expect(plain.verified(old.secret)).toMatchObject([{ type: 'invoice.paid' }]), {
-    timeout: 20_000,
-  });
+  await eventually(() => expect(plain.verified(old.secret)).toMatchObject([{ type: 'invoice.paid' }]));
   expect((await bob.webhooks()).webhooks[0]).toMatchObject({ waiting: 0 });
 });
 

@@ -1,14 +1,14 @@
 // @module-tag long
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { followFeed } from '../../../../src/cli/feed.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { createClient, type Client, type Input } from '../../../../src/sdk/client/client.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, paid } from '../../../harness/offers/offer-mesh.ts';
+import { eventually } from '../../../harness/patience.ts';
 
 const amountMsat = 5_000_000n;
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000, interval: 20 });
 const pay = async (payer: Client, payee: Client) =>
   payer.pay({ invoice: (await payee.invoice({ amountMsat })).invoice });
 
@@ -76,27 +76,23 @@ it('shows a failed payment and a hold invoice as they were', async () => {
   ]);
 });
 
-it(
-  'reports a payment that the chain gives back, and the money of the closed channel',
-  { timeout: 60_000 },
-  async () => {
-    const { mesh, alice, bob, hold, ofBob } = await pair();
-    const held = await hold();
-    await mesh.kill(alice);
-    await bob.settleinvoice(held);
-    await mesh.kill(bob);
-    await mesh.restart(alice);
-    for (let round = 0; round < 25; round++) await mesh.mine(10);
-    await mesh.settle();
-    const events = await ofBob();
-    expect(events.filter(({ type }) => type.startsWith('invoice.'))).toMatchObject([
-      { type: 'invoice.accepted' },
-      { type: 'invoice.paid', data: { status: 'paid', receivedMsat: amountMsat } },
-      { type: 'invoice.reversed', data: { status: 'canceled', reversedMsat: amountMsat } },
-    ]);
-    expect(events.find(({ type }) => type === 'onchain.received')).toMatchObject({ data: { kind: 'sweep' } });
-  },
-);
+it('reports a payment that the chain gives back, and the money of the closed channel', async () => {
+  const { mesh, alice, bob, hold, ofBob } = await pair();
+  const held = await hold();
+  await mesh.kill(alice);
+  await bob.settleinvoice(held);
+  await mesh.kill(bob);
+  await mesh.restart(alice);
+  for (let round = 0; round < 25; round++) await mesh.mine(10);
+  await mesh.settle();
+  const events = await ofBob();
+  expect(events.filter(({ type }) => type.startsWith('invoice.'))).toMatchObject([
+    { type: 'invoice.accepted' },
+    { type: 'invoice.paid', data: { status: 'paid', receivedMsat: amountMsat } },
+    { type: 'invoice.reversed', data: { status: 'canceled', reversedMsat: amountMsat } },
+  ]);
+  expect(events.find(({ type }) => type === 'onchain.received')).toMatchObject({ data: { kind: 'sweep' } });
+});
 
 it("has on-chain events that add up to the wallet's balance, through a reorg and a restart", async () => {
   const { mesh, alice, bob, ofAlice, ofBob } = await pair();
@@ -162,35 +158,31 @@ it('is followed from the last id through a kill, and refuses an id that it does 
   await following;
 });
 
-it.each(['a', 'b'])(
-  'has each payment once, if node %s dies or discards its turn at each step',
-  { timeout: 60_000 },
-  async (name) => {
-    const mesh = await meshOf('ab', 'feed kills');
-    const [payer, payee, victim] = [mesh.named('a'), mesh.named('b'), mesh.named(name)];
-    const hashes: string[] = [];
-    for (const fault of ['crashes', 'failedCommits'] as const) {
-      for (let step = 1; victim.mishaps[fault] === step - 1; step++) {
-        const { invoice, paymentHash } = await apiOf(mesh, payee).invoice({ amountMsat });
-        if (fault === 'crashes') victim.crashAfter(step);
-        else victim.failCommit(step, 'storage_constraint');
-        nodeApi(payer.node)
-          .pay({ invoice })
-          .catch(() => {});
-        await mesh.runFor(1_000);
-        await mesh.settle();
-        expect((await paid(mesh, payer, { invoice })).status).toBe('succeeded');
-        await mesh.settle();
-        hashes.push(paymentHash);
-      }
-      expect(victim.mishaps[fault]).toBeGreaterThan(2);
+it.each(['a', 'b'])('has each payment once, if node %s dies or discards its turn at each step', async (name) => {
+  const mesh = await meshOf('ab', 'feed kills');
+  const [payer, payee, victim] = [mesh.named('a'), mesh.named('b'), mesh.named(name)];
+  const hashes: string[] = [];
+  for (const fault of ['crashes', 'failedCommits'] as const) {
+    for (let step = 1; victim.mishaps[fault] === step - 1; step++) {
+      const { invoice, paymentHash } = await apiOf(mesh, payee).invoice({ amountMsat });
+      if (fault === 'crashes') victim.crashAfter(step);
+      else victim.failCommit(step, 'storage_constraint');
+      nodeApi(payer.node)
+        .pay({ invoice })
+        .catch(() => {});
+      await mesh.runFor(1_000);
+      await mesh.settle();
+      expect((await paid(mesh, payer, { invoice })).status).toBe('succeeded');
+      await mesh.settle();
+      hashes.push(paymentHash);
     }
-    for (const node of [payer, payee]) {
-      const { events } = await apiOf(mesh, node).feed({ after: 0, types: ['invoice.paid', 'payment.succeeded'] });
-      expect(events).toMatchObject(hashes.map((paymentHash) => ({ data: { paymentHash } })));
-    }
-  },
-);
+    expect(victim.mishaps[fault]).toBeGreaterThan(2);
+  }
+  for (const node of [payer, payee]) {
+    const { events } = await apiOf(mesh, node).feed({ after: 0, types: ['invoice.paid', 'payment.succeeded'] });
+    expect(events).toMatchObject(hashes.map((paymentHash) => ({ data: { paymentHash } })));
+  }
+});
 
 it('reports no transaction again when the node reads old blocks once more', async () => {
   const mesh = await meshOf('ab', 'feed rescan');

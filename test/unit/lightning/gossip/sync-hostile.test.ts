@@ -1,6 +1,7 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { end, liar, range } from '../../../harness/gossip/sync-pair.ts';
 import { announcement, GossipNode, keysOf, nodeAnnouncement, scid, update } from '../../../harness/graph/gossip.ts';
+import { eventually } from '../../../harness/patience.ts';
 
 const [alice, bob, carol] = [1, 2, 3].map(keysOf) as [Keys, Keys, Keys];
 type Keys = ReturnType<typeof keysOf>;
@@ -85,7 +86,7 @@ describe('channels that do not exist', () => {
     const novice = new GossipNode(9, { limits: { maxFalseChannels: 10 } });
     novice.peers.set('p', lies(invented(200)));
     novice.service.peerConnected('p', true);
-    await vi.waitFor(() => expect(novice.distrusted).toEqual(['p']));
+    await eventually(() => expect(novice.distrusted).toEqual(['p']));
     expect(novice.problems.map(({ code }) => code)).toEqual(['sync_bad_reply']);
     novice.service.stop();
     // Those that were being judged when the limit came.

@@ -15,7 +15,7 @@ const terms = { amountMsat: 1_000_001n, description: 'coffee' };
 beforeAll(async () => {
   mesh = await meshOf('ab', 'kills');
   [payer, payee] = [mesh.named('a'), mesh.named('b')];
-}, 60_000);
+});
 
 /** Runs a flow once for each of its steps, with a kill at that step. Each run must move the amount exactly once. */
 async function atEachStep(flow: (boundary: number) => Promise<boolean>): Promise<void> {
@@ -34,7 +34,7 @@ async function atEachStep(flow: (boundary: number) => Promise<boolean>): Promise
 }
 
 describe.each(['a', 'b'])('with a kill of node %s at each step', (name) => {
-  it('an offer is paid once by a client that repeats its call', { timeout: 60_000 }, async () => {
+  it('an offer is paid once by a client that repeats its call', async () => {
     const { offer, offerId } = await apiOf(mesh, payee).offer(terms);
     await atEachStep(async (boundary) => {
       const input = { invoice: offer, idempotencyKey: `${name} ${boundary}` };
@@ -46,7 +46,7 @@ describe.each(['a', 'b'])('with a kill of node %s at each step', (name) => {
     });
   });
 
-  it('a payout is paid once to a payee who asks again', { timeout: 60_000 }, async () => {
+  it('a payout is paid once to a payee who asks again', async () => {
     await atEachStep(async (boundary) => {
       const { request = '', payoutId } = await apiOf(mesh, payer).payout(terms);
       const send = () => nodeApi(payee.node).sendinvoice({ request });

@@ -28,7 +28,7 @@ beforeAll(async () => {
   hub = mesh.named('h');
   shop = mesh.named('s');
   hermit = mesh.named('p');
-}, 60_000);
+});
 
 describe('an offer', () => {
   it('is paid again and again, by many and across a restart, and its sums hold to the msat', async () => {

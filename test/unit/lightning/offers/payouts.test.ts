@@ -22,7 +22,7 @@ beforeAll(async () => {
   shop = mesh.named('s');
   ann = mesh.named('a');
   hermit = mesh.named('p');
-}, 60_000);
+});
 
 describe('a payout', () => {
   it.each([

@@ -43,7 +43,7 @@ const sign = (hash: Uint8Array): Uint8Array => secp256k1.signSchnorr(hash, secre
 beforeAll(async () => {
   mesh = await meshOf('sx', 'strangers');
   [shop, stranger] = [mesh.named('s'), mesh.named('x')];
-}, 60_000);
+});
 
 function requestFor(offer: Offer, payerNote?: string): Content {
   const context = { chainHash: REGTEST_CHAIN_HASH, nowMs: mesh.clock.now() };
@@ -149,7 +149,7 @@ describe('the issuer of an offer', () => {
     expect([...new Set(answers), warnings]).toEqual([expect.stringContaining('cannot take a payment now'), 1]);
   });
 
-  it('reads requests at its rate', { timeout: 60_000 }, async () => {
+  it('reads requests at its rate', async () => {
     await mesh.runFor(10_000);
     const junk = { type: CONTENT_TYPES.invoiceRequest, value: Uint8Array.of(1) };
     const half = () => Array.from({ length: STRANGERS_RATE.burst / 2 + 20 }, () => asking(shop.nodeId, junk));

@@ -138,7 +138,7 @@ describe('a server', () => {
     const [{ socket }] = (await once(server, 'request')) as [IncomingMessage];
     clock.advance(5_000);
     expect(await message).toContain('has not answered within 5 s');
-    await expect.poll(() => socket.destroyed, { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => socket.destroyed).toBe(true);
   });
 
   it.each([

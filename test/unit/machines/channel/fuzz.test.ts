@@ -187,7 +187,7 @@ function mangled({ bytes }: Moment, how: Change): Message | undefined {
 }
 
 describe('genuine messages that a hostile peer has changed', () => {
-  it(`never break a machine (${MESSAGES} of them)`, { timeout: 0 }, () => {
+  it(`never break a machine (${MESSAGES} of them)`, () => {
     const outcomes = new Set<string>();
     const attack = (at: number, how: Change, goOn: boolean): void => {
       const moment = moments[at % moments.length]!;

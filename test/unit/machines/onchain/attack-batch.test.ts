@@ -39,33 +39,27 @@ function shown({ claim }: ChannelClaim, id: bigint): Transaction {
 }
 
 describe('many HTLCs that time out in one transaction', () => {
-  it.each([1, 3])(
-    'do not hold each other up for longer than there is time, with coins: %i',
-    async (coins) => {
-      const rig = new SweepRig({ utxosSat: Array.from({ length: coins }, () => 500_000n) });
-      const expiry = rig.height + 3;
-      const ids = Array.from({ length: SMALL + 1 }, (_, id) => BigInt(id));
-      const htlcs = ids.map((id) => htlcOf(id, 'offered', id === 0n ? LARGE_SAT : SMALL_SAT + id, expiry));
-      const closing = rig.close({ owner: 'us', htlcs, toLocalSat: 400_000n });
-      rig.confirm(closing);
-      while (rig.height < expiry) rig.chain.mine();
-      rig.sync();
-      let standing = ids;
-      const claimOf = (id: bigint): ChannelClaim => htlcTransaction(closing, id);
-      for (let blocks = 1; blocks <= BLOCKS_TO_CONFIRM; blocks++) {
-        await rig.update(standing.map(claimOf));
-        const sweep = rig.mempool().find((transaction) => takes(transaction, claimOf(0n)));
-        expect(sweep).toBeDefined();
-        const shared = standing.find((id) => id !== 0n && takes(sweep!, claimOf(id)));
-        // Nothing that the peer can take holds the large one up.
-        if (shared === undefined) return;
-        rig.chain.call('generateblock', rig.chain.miner.address, [shown(claimOf(shared), shared).toHex()]);
-        standing = standing.filter((id) => id !== shared);
-      }
-      expect.fail(
-        `the large HTLC still shares its transaction with others ${BLOCKS_TO_CONFIRM} blocks after its expiry`,
-      );
-    },
-    60_000,
-  );
+  it.each([1, 3])('do not hold each other up for longer than there is time, with coins: %i', async (coins) => {
+    const rig = new SweepRig({ utxosSat: Array.from({ length: coins }, () => 500_000n) });
+    const expiry = rig.height + 3;
+    const ids = Array.from({ length: SMALL + 1 }, (_, id) => BigInt(id));
+    const htlcs = ids.map((id) => htlcOf(id, 'offered', id === 0n ? LARGE_SAT : SMALL_SAT + id, expiry));
+    const closing = rig.close({ owner: 'us', htlcs, toLocalSat: 400_000n });
+    rig.confirm(closing);
+    while (rig.height < expiry) rig.chain.mine();
+    rig.sync();
+    let standing = ids;
+    const claimOf = (id: bigint): ChannelClaim => htlcTransaction(closing, id);
+    for (let blocks = 1; blocks <= BLOCKS_TO_CONFIRM; blocks++) {
+      await rig.update(standing.map(claimOf));
+      const sweep = rig.mempool().find((transaction) => takes(transaction, claimOf(0n)));
+      expect(sweep).toBeDefined();
+      const shared = standing.find((id) => id !== 0n && takes(sweep!, claimOf(id)));
+      // Nothing that the peer can take holds the large one up.
+      if (shared === undefined) return;
+      rig.chain.call('generateblock', rig.chain.miner.address, [shown(claimOf(shared), shared).toHex()]);
+      standing = standing.filter((id) => id !== shared);
+    }
+    expect.fail(`the large HTLC still shares its transaction with others ${BLOCKS_TO_CONFIRM} blocks after its expiry`);
+  });
 });

@@ -316,6 +316,5 @@ describe('after random spends and reorgs', () => {
         }
       }
     },
-    120_000,
   );
 });

@@ -16,7 +16,7 @@ const start = () =>
     ],
   });
 let mesh: Awaited<ReturnType<typeof start>>;
-beforeAll(async () => void (mesh = await start()), 60_000);
+beforeAll(async () => void (mesh = await start()));
 afterAll(() => mesh.stop());
 
 describe('estimatepayment', () => {

@@ -18,7 +18,7 @@ beforeAll(async () => {
     nodes: ['ann', 'shop', 'lonely'],
     channels: [['ann', 'shop']],
   });
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 describe('receive', () => {

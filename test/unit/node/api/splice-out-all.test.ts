@@ -6,7 +6,7 @@ import { channelOf, quiet } from '../../../harness/endings/endings.ts';
 import { lock } from '../../../harness/endings/splices.ts';
 import { apiOf, pays } from '../../../harness/opening/trio.ts';
 
-describe('a splice out of a channel that the owner has opened', { timeout: 120_000 }, () => {
+describe('a splice out of a channel that the owner has opened', () => {
   const amounts = [
     ['5,000 sat', { amountSat: 5_000n }],
     ['all', { all: true }],

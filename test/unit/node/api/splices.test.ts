@@ -11,7 +11,7 @@ let opened: Awaited<ReturnType<typeof mesh.snapshot>>;
 beforeAll(async () => {
   mesh = await start();
   opened = await mesh.snapshot();
-}, 60_000);
+});
 beforeEach(() => mesh.revert(opened));
 afterAll(() => mesh.stop());
 

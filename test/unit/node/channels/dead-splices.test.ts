@@ -27,7 +27,7 @@ function rivalOf({ peer }: Pair, made: Transaction): Transaction {
   return spendElsewhere(peer, copy.toBuffer());
 }
 
-describe('a node with default settings', { timeout: 240_000 }, () => {
+describe('a node with default settings', () => {
   const peer = 'alice';
   const held = { kind: 'forward', from: 'carol', to: peer, sat: 240_000, count: 1, expiry: 14 } as const;
   const forward: Action = { ...held, answer: 'withhold', after: 80 };
@@ -50,7 +50,7 @@ describe('a node with default settings', { timeout: 240_000 }, () => {
   });
 });
 
-describe('a splice that a reorg has removed before the peer locked it', { timeout: 120_000 }, () => {
+describe('a splice that a reorg has removed before the peer locked it', () => {
   it.each([
     ['the peer stays silent', false],
     ['the peer sends splice_locked afterwards', true],
@@ -102,7 +102,7 @@ describe('a splice that a reorg has removed before the peer locked it', { timeou
   });
 });
 
-describe("a peer's splice does not keep a payment of 300,000 sat out after 300 blocks", { timeout: 120_000 }, () => {
+describe("a peer's splice does not keep a payment of 300,000 sat out after 300 blocks", () => {
   const ways: Record<string, (pair: Pair) => Promise<unknown>> = {
     'it confirms': (pair) => peerSplices(pair, payouts(1, 1_000n, 253)),
     'its lock time is block 499,999,999': (pair) =>
@@ -121,7 +121,7 @@ describe("a peer's splice does not keep a payment of 300,000 sat out after 300 b
   });
 });
 
-describe('a splice whose coin a block has spent otherwise', { timeout: 120_000 }, () => {
+describe('a splice whose coin a block has spent otherwise', () => {
   it('limits payments while that block is not deep, and has an alarm that says how to end the channel', async () => {
     const pair = await pairOf('rival');
     const { mesh, owner, peer } = pair;
@@ -170,7 +170,7 @@ describe('a splice whose coin a block has spent otherwise', { timeout: 120_000 }
   });
 });
 
-describe('the rule for cold storage', { timeout: 240_000 }, () => {
+describe('the rule for cold storage', () => {
   /** The peer adds 1,000 sat that do not exist to each splice of the owner. */
   function addFalseInput({ owner, peer }: Pair): void {
     const witnessed = (message: Message): Message | undefined =>

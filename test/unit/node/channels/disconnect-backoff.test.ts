@@ -65,7 +65,7 @@ async function setUp() {
   return { mesh, owner, peer, troubled, seen, open, repeat, fallSilent, pay, alarms };
 }
 
-describe('a peer that repeats a fault of one channel on each connection', { timeout: 120_000 }, () => {
+describe('a peer that repeats a fault of one channel on each connection', () => {
   it.each([
     ['a shutdown with a legacy script', badShutdown, 'script'],
     ['a message out of place', { type: 'funding_signed', signature: new Uint8Array(64) }, 'does not belong'],

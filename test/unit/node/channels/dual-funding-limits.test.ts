@@ -34,7 +34,7 @@ function hideFundings({ mesh }: DualPair): void {
   for (const { node } of mesh.nodes) node.funding.broadcastDualFunding = () => {};
 }
 
-describe('a dual funding and a reorg', { timeout: 120_000 }, () => {
+describe('a dual funding and a reorg', () => {
   it('keeps all attempts if the peer sends channel_ready while no block holds one', async () => {
     const pair = await dualPair('late ready', 400_000n);
     const { mesh, opener, accepter } = pair;
@@ -98,7 +98,7 @@ describe('a dual funding and a reorg', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a peer that stalls a dual funding', { timeout: 120_000 }, () => {
+describe('a peer that stalls a dual funding', () => {
   it('gets no replacement once a block has our coin back, so the channel ends', async () => {
     const pair = await dualPair('spent coin', 4_000_000n);
     const { mesh, opener, accepter } = pair;
@@ -189,7 +189,7 @@ describe('a peer that stalls a dual funding', { timeout: 120_000 }, () => {
   });
 });
 
-describe('an opening by the first protocol, while both nodes offer the second', { timeout: 120_000 }, () => {
+describe('an opening by the first protocol, while both nodes offer the second', () => {
   const kindsAt = ({ node }: MeshNode): boolean[] =>
     [...node.channels.all()].map(({ data }) => data.dualFunding !== undefined);
 

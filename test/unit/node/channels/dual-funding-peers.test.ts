@@ -22,7 +22,7 @@ const typesOf = (said: readonly Message[], pattern: RegExp): string[] =>
 const bump = ({ mesh, opener }: DualPair, txid: string, feeratePerKw: number) =>
   mesh.outcome(apiOfNode(opener.node).bumpfee({ txid, feeratePerKw })).finally(() => quiet(mesh));
 
-describe('the accepter of a dual-funded channel', { timeout: 120_000 }, () => {
+describe('the accepter of a dual-funded channel', () => {
   it('signs first, although its coins are worth more', async () => {
     const pair = await dualPair('more coins', 4_000_000n);
     const said = saidBy(pair.accepter);
@@ -71,7 +71,7 @@ describe('the accepter of a dual-funded channel', { timeout: 120_000 }, () => {
   });
 });
 
-describe('the opener of a dual-funded channel', { timeout: 120_000 }, () => {
+describe('the opener of a dual-funded channel', () => {
   it('repeats its signatures for a confirmed funding before channel_ready, also if asked for its commitment', async () => {
     const pair = await dualPair('confirmed', 400_000n);
     const { mesh, opener, accepter } = pair;

@@ -30,7 +30,7 @@ async function confirm({ mesh }: DualPair): Promise<void> {
 const bump = ({ mesh }: DualPair, { node }: MeshNode, txid: string, feeratePerKw: number) =>
   mesh.outcome(apiOfNode(node).bumpfee({ txid, feeratePerKw })).finally(() => quiet(mesh));
 
-describe('a dual-funded channel', { timeout: 120_000 }, () => {
+describe('a dual-funded channel', () => {
   it('pays in both directions after one transaction, whose fee each side shares by its part', async () => {
     const pair = await dualPair('both', 400_000n);
     const { mesh, opener, accepter } = pair;
@@ -117,7 +117,7 @@ describe('a dual-funded channel', { timeout: 120_000 }, () => {
   });
 });
 
-describe("the owner's rule", { timeout: 120_000 }, () => {
+describe("the owner's rule", () => {
   it('gives a stranger at most what it brings, and no more than the amount in all its channels', async () => {
     const pair = await dualPair('stranger', 400_000n, 'any');
     for (const amountSat of [300_000n, 300_000n, 300_000n]) await openDual(pair, amountSat);
@@ -137,7 +137,7 @@ describe("the owner's rule", { timeout: 120_000 }, () => {
   });
 });
 
-describe('a dishonest opener', { timeout: 120_000 }, () => {
+describe('a dishonest opener', () => {
   it('sees our coins three times a day if it aborts', async () => {
     const pair = await dualPair('probing', 400_000n, 'any');
     const { mesh, opener, accepter } = pair;

@@ -32,7 +32,7 @@ function abortsOf({ owner }: Pair): string[] {
   return texts;
 }
 
-describe("a peer's splice", { timeout: 120_000 }, () => {
+describe("a peer's splice", () => {
   it.each<[string, (pair: Pair) => Promise<void>]>([
     ['at most 7500 vB', (pair) => peerSplices(pair, payouts(215, 1_000n, 253))],
     ['a locktime of at most', (pair) => peerSplices(pair, payouts(1, 1_000n, 253), { locktime: 499_999_999 })],
@@ -164,7 +164,7 @@ describe("a peer's splice", { timeout: 120_000 }, () => {
   });
 });
 
-describe('the setting splicePeers', { timeout: 120_000 }, () => {
+describe('the setting splicePeers', () => {
   it("declines all peers that it does not name, and none of the owner's splices", async () => {
     const pair = await pairOf('setting');
     const { mesh, owner, peer } = pair;

@@ -6,7 +6,7 @@ import { line, openLine, withFewCoins } from '../../../harness/endings/forwardin
 import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
 import { apiOf } from '../../../harness/opening/trio.ts';
 
-describe('a splice in, while a forward of other channels is in flight', { timeout: 120_000 }, () => {
+describe('a splice in, while a forward of other channels is in flight', () => {
   it("may take the wallet's only coin when that forward has ended, and not before", async () => {
     const { mesh, forwarder, payer, other, holder, hash } = await line(
       'one coin',

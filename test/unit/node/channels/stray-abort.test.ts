@@ -3,7 +3,7 @@ import { journalFaults } from '../../../../src/devnet/testing/simulated/invarian
 import { pairOf, say } from '../../../harness/dishonest/splicing.ts';
 import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';
 
-describe('two nodes without a splice', { timeout: 120_000 }, () => {
+describe('two nodes without a splice', () => {
   it.each([
     ['none', 0],
     ['one', 1],

@@ -36,7 +36,7 @@ describe.each(['legacy', 'simple'])('what the chain asks for today, before a %s 
     [alice, bob] = ['alice', 'bob'].map((name) => mesh.named(name));
     await mesh.outcome(mesh.openChannel(alice!, bob!, 1_000_000n));
     await mesh.mine(8);
-  }, 60_000);
+  });
 
   const channelOf = (node: MeshNode) => node.node.channels.ofPeer((node === alice ? bob! : alice!).nodeId)[0]!;
   const close = (node: MeshNode, input: { readonly feeratePerKw?: number } = {}) =>

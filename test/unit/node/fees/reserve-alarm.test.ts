@@ -36,7 +36,7 @@ it('the alarm is mild after the first sale, and serious while a payment stays in
   await mesh.runFor(5_000);
   await street.mine(1);
   expect(await alarms()).toEqual([['fee_reserve_low', true]]);
-}, 120_000);
+});
 
 it('doctor warns of a payer who was turned away, and does not fail for what any visitor can cause', async () => {
   const street = await Street.create();
@@ -45,4 +45,4 @@ it('doctor warns of a payer who was turned away, and does not fail for what any 
     node: expect.stringMatching(/^ok/),
     liquidity: expect.stringMatching(/^warning: a payer was turned away/),
   });
-}, 120_000);
+});

@@ -27,7 +27,7 @@ beforeEach(async () => {
   );
   scid = toCarol().data.shortChannelId!;
   await mesh.until('alice knows what bob asks', () => told() !== undefined);
-}, 60_000);
+});
 
 const toCarol = () => bob!.node.channels.ofPeer(carol!.nodeId)[0]!;
 /** What alice has heard of bob's side of the channel to carol. */

@@ -109,7 +109,7 @@ class Hub {
   }
 }
 
-describe('the default limits of a hub', { timeout: 120_000 }, () => {
+describe('the default limits of a hub', () => {
   it('refuse no micropayment of 300 peers, and look at no single HTLC for that', () => {
     const hub = new Hub();
     const channels = Array.from({ length: 300 }, (_, place) => hub.open(`peer ${place}`));

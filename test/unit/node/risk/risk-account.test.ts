@@ -45,7 +45,7 @@ const times = (count: number, amountSat: bigint): bigint[] => Array.from({ lengt
 const partsOf = ({ node }: MeshNode): Partial<Record<RiskPart, bigint>> =>
   Object.fromEntries(Object.entries(node.risk.report().partsSat).filter(([, amountSat]) => amountSat > 0n));
 
-describe('the sum of the money at risk', { timeout: 120_000 }, () => {
+describe('the sum of the money at risk', () => {
   it('has a forward once, although each of its peers could take it, and also after a restart', async () => {
     const { mesh, alice, bob, carol } = await line();
     expect([bob.node.risk.totalSat(), bob.node.risk.report().peers.size]).toEqual([0n, 0]);
@@ -141,7 +141,7 @@ describe('the sum of the money at risk', { timeout: 120_000 }, () => {
   });
 });
 
-describe('the limits on the money at risk', { timeout: 120_000 }, () => {
+describe('the limits on the money at risk', () => {
   it('do not grow with the channels that a peer splices', async () => {
     const { mesh, alice, bob, carol } = await line();
     await mesh.outcome(mesh.openChannel(alice, bob, 2_000_000n, { pushMsat: 500_000_000n }));

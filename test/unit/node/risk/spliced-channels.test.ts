@@ -5,7 +5,7 @@ import { channelOf } from '../../../harness/endings/endings.ts';
 import { lock, splice, SPLICE_IN, spliceOutTo } from '../../../harness/endings/splices.ts';
 import { apiOf, pays } from '../../../harness/opening/trio.ts';
 
-describe('the peer in a channel of 5,030,000 sat', { timeout: 120_000 }, () => {
+describe('the peer in a channel of 5,030,000 sat', () => {
   it.each([
     ['opened at that size', 5_030_000n],
     ['opened with 30,000 sat and spliced', 30_000n],
@@ -35,20 +35,16 @@ describe('the peer in a channel of 5,030,000 sat', { timeout: 120_000 }, () => {
 it.each([
   ['in', SPLICE_IN],
   ['out', spliceOutTo(ELSEWHERE)],
-])(
-  'says that it can receive what an honest peer can send after a splice %s',
-  { timeout: 120_000 },
-  async (_, order) => {
-    const { mesh, owner, peer } = await pairOf('kept reserve');
-    await splice(mesh, peer, owner, order);
-    await lock(mesh, owner, peer);
-    const { receivableMsat } = await apiOf(owner).overview({});
-    expect(receivableMsat).toBe((await apiOf(peer).overview({})).spendableMsat);
-    expect(await pays(mesh, peer, owner, receivableMsat)).toBe('succeeded');
-  },
-);
+])('says that it can receive what an honest peer can send after a splice %s', async (_, order) => {
+  const { mesh, owner, peer } = await pairOf('kept reserve');
+  await splice(mesh, peer, owner, order);
+  await lock(mesh, owner, peer);
+  const { receivableMsat } = await apiOf(owner).overview({});
+  expect(receivableMsat).toBe((await apiOf(peer).overview({})).spendableMsat);
+  expect(await pays(mesh, peer, owner, receivableMsat)).toBe('succeeded');
+});
 
-describe('an invoice above the limit of a channel that the peer splices', { timeout: 120_000 }, () => {
+describe('an invoice above the limit of a channel that the peer splices', () => {
   it('has a warning, although another channel could receive it', async () => {
     const { mesh, owner, peer } = await pairOf('two channels');
     await mesh.outcome(mesh.openChannel(peer, owner, 2_000_000n, { announce: false }));

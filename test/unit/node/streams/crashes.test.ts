@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BLOCKS, CAPACITY_SAT, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';
 
-const TIMEOUT_MS = 120_000;
-
 /** Begins something that the payer's node may not survive, and starts it again. Returns whether it ended. */
 async function interrupted(pair: StreamPair, after: number, begin: () => Promise<unknown>) {
   const node = pair.payer;
@@ -23,35 +21,31 @@ async function interrupted(pair: StreamPair, after: number, begin: () => Promise
 }
 
 describe('a crash', () => {
-  it(
-    'of the payer at any effect of a funding leaves its coins in the wallet or in a channel that comes back',
-    async () => {
-      const ends = { whole: 0, locked: 0 };
-      for (let boundary = 1; ; boundary++) {
-        const pair = await StreamPair.create(`funding ${boundary}`);
-        const { mesh, payer } = pair;
-        const before = walletSat(payer);
-        const request = await pair.request(CAPACITY_SAT, 3);
-        const { node } = payer;
-        const hasCrashed = await interrupted(pair, boundary, () => pair.call(node, 'fundstream', request));
-        await mesh.mine(1);
-        const { streams } = await pair.ask(payer, 'streams', {});
-        ends[streams.length === 0 ? 'whole' : 'locked'] += 1;
-        if (streams.length === 0) expect(walletSat(payer)).toBe(before);
-        else expect(streams).toMatchObject([{ state: 'open', capacitySat: CAPACITY_SAT }]);
-        await mesh.mine(3);
-        await mesh.runFor(1_000);
-        await mesh.mine(4);
-        expect((await pair.ask(payer, 'streams', {})).streams).toEqual([]);
-        expect(pair.missingSat).toBe(0n);
-        expect(mesh.problems).toEqual([]);
-        if (!hasCrashed) break;
-      }
-      expect(ends.whole).toBeGreaterThan(0);
-      expect(ends.locked).toBeGreaterThan(1);
-    },
-    TIMEOUT_MS,
-  );
+  it('of the payer at any effect of a funding leaves its coins in the wallet or in a channel that comes back', async () => {
+    const ends = { whole: 0, locked: 0 };
+    for (let boundary = 1; ; boundary++) {
+      const pair = await StreamPair.create(`funding ${boundary}`);
+      const { mesh, payer } = pair;
+      const before = walletSat(payer);
+      const request = await pair.request(CAPACITY_SAT, 3);
+      const { node } = payer;
+      const hasCrashed = await interrupted(pair, boundary, () => pair.call(node, 'fundstream', request));
+      await mesh.mine(1);
+      const { streams } = await pair.ask(payer, 'streams', {});
+      ends[streams.length === 0 ? 'whole' : 'locked'] += 1;
+      if (streams.length === 0) expect(walletSat(payer)).toBe(before);
+      else expect(streams).toMatchObject([{ state: 'open', capacitySat: CAPACITY_SAT }]);
+      await mesh.mine(3);
+      await mesh.runFor(1_000);
+      await mesh.mine(4);
+      expect((await pair.ask(payer, 'streams', {})).streams).toEqual([]);
+      expect(pair.missingSat).toBe(0n);
+      expect(mesh.problems).toEqual([]);
+      if (!hasCrashed) break;
+    }
+    expect(ends.whole).toBeGreaterThan(0);
+    expect(ends.locked).toBeGreaterThan(1);
+  });
 
   it('of the payer that loses all but seed and backup leaves the refund to be found', async () => {
     const pair = await StreamPair.create('backup');

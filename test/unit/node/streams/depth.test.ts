@@ -29,7 +29,7 @@ describe('the confirmations that a payee wants', () => {
       if (count % 10 === 0) await pair.mesh.mine(1);
     }
     expect((await pair.ask(pair.payee, 'streams', {})).streams).toHaveLength(101);
-  }, 120_000);
+  });
 
   it('keep a peer from paying earlier', async () => {
     const pair = await PeerPair.create('depth', { confirmations: 3 });

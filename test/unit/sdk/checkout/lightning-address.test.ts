@@ -23,7 +23,7 @@ let token: string;
 beforeAll(async () => {
   mesh = await startMesh({ seed: 'address', channels: [['ann', 'shop']] });
   ({ token } = await mesh.shop.createtoken({ can: ['invoice'] }));
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 const routesOf = (more: Partial<LightningAddressOptions> = {}) =>
@@ -163,5 +163,5 @@ describe('a dishonest payer', () => {
     await mesh.wait(76 * 60_000);
     expect([await get(paid.verify), await get(unpaid.verify)]).toMatchObject([{ settled: true }, { http: 404 }]);
     expect(await mesh.shop.invoices({ status: 'expired' })).toMatchObject({ total: 0 });
-  }, 60_000);
+  });
 });

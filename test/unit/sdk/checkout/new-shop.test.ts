@@ -49,7 +49,7 @@ it('logs a CheckoutWarning for an unpayable order, with the minimum if the order
     ],
     [expect.not.stringContaining('minimum'), { type: 'CheckoutWarning', code: 'paywall_node' }],
   ]);
-}, 600_000);
+});
 
 it('shows no code that cannot be paid, tells the app, and recovers once another buyer has bought the channel', async () => {
   compilePrograms();
@@ -104,4 +104,4 @@ it('shows no code that cannot be paid, tells the app, and recovers once another 
     expect((await status()).status).toBe('paid');
   }
   expect(await (await article(get('/article', { cookie, ...BROWSER }))).text()).toBe('42');
-}, 600_000);
+});

@@ -43,7 +43,7 @@ beforeAll(async () => {
   [buyer, friend, shop] = ['buyer', 'friend', 'shop'].map((name) => mesh.node(name));
   ({ token } = await shop!.createtoken({ can: ['invoice'] }));
   pay = open();
-}, 600_000);
+});
 afterAll(() => mesh.stop());
 
 describe('an order', () => {

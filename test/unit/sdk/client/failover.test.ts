@@ -9,7 +9,6 @@ import { createClient, type Client, type NodeEvent } from '../../../../src/sdk/c
 import { fakeDaemon, LEADER, STANDBY, type FakeDaemon } from '../../../harness/api/fake-daemons.ts';
 import { exampleOutput, TOKEN } from '../../../harness/api/fake-node.ts';
 
-const PATIENCE = { timeout: 20_000, interval: 10 };
 const KEYSEND = { nodeId: BOB, amountMsat: 1_000n };
 /** A tip takes no idempotency key. */
 const TIP = contract.tip.input.decode(contract.tip.example.input);
@@ -57,7 +56,7 @@ describe.each(Object.entries(ways))('over %s', (_, open) => {
     const node = await open(client);
     const tip = node.tip(TIP).catch((error: unknown) => error);
     const repeated = Promise.all([node.balance(), node.keysend(KEYSEND)]);
-    await expect.poll(() => first.node.calls.length, PATIENCE).toBe(3);
+    await expect.poll(() => first.node.calls.length).toBe(3);
     fault(first);
     second.become(LEADER);
     expect(await repeated).toMatchObject([exampleOutput('balance'), { status: 'succeeded' }]);
@@ -71,7 +70,7 @@ describe.each(Object.entries(ways))('over %s', (_, open) => {
     const inFlight = async () => ({ ...exampleOutput('keysend'), status: 'inFlight' as const });
     const { first, second, client } = await pair({ keysend: inFlight });
     const paying = (await open(client)).keysend({ ...KEYSEND, idempotencyKey: 'mine' });
-    await expect.poll(() => first.inputsOf('keysend'), PATIENCE).toHaveLength(1);
+    await expect.poll(() => first.inputsOf('keysend')).toHaveLength(1);
     first.become(STANDBY);
     second.become(LEADER);
     expect(await paying).toMatchObject({ status: 'succeeded' });
@@ -106,7 +105,7 @@ it('passes on an answer of the node, and a lost leadership during a change', asy
 it('says that nothing was done only if that is so, when no daemon takes over', async () => {
   const { first, second, client } = await pair({ keysend: never }, {}, 0.3);
   const paying = client.keysend(KEYSEND);
-  await expect.poll(() => first.inputsOf('keysend'), PATIENCE).toHaveLength(1);
+  await expect.poll(() => first.inputsOf('keysend')).toHaveLength(1);
   first.kill();
   await expect(paying).rejects.toMatchObject({ code: 'unreachable' });
   const error = await client.keysend(KEYSEND).catch((each: unknown) => each);
@@ -117,7 +116,7 @@ it('says that nothing was done only if that is so, when no daemon takes over', a
 it('gives up a call at a frozen leader also if no daemon takes over', async () => {
   const { first, client } = await pair({ tip: never }, {}, 0.3);
   const tipping = client.tip(TIP);
-  await expect.poll(() => first.inputsOf('tip'), PATIENCE).toHaveLength(1);
+  await expect.poll(() => first.inputsOf('tip')).toHaveLength(1);
   first.freeze();
   await expect(tipping).rejects.toMatchObject({ code: 'unreachable', hint: expect.stringMatching(/may have/) });
 });
@@ -135,7 +134,7 @@ it.each([
     ({ status }) => status,
     ({ code }: ApiError) => code,
   );
-  await expect.poll(() => first.inputsOf('keysend'), PATIENCE).toHaveLength(1);
+  await expect.poll(() => first.inputsOf('keysend')).toHaveLength(1);
   first.kill();
   second.become(LEADER);
   expect(await paying).toBe(repeats === 1 ? 'succeeded' : 'unreachable');
@@ -180,7 +179,7 @@ it('follows the feed at the next leader from where it was', async () => {
   const feed = client.follow();
   for (const event of page.events) expect((await feed.next()).value).toEqual(event);
   const next = feed.next();
-  await expect.poll(() => first.inputsOf('feed'), PATIENCE).toHaveLength(2);
+  await expect.poll(() => first.inputsOf('feed')).toHaveLength(2);
   first.kill();
   second.become(LEADER);
   await next;
@@ -191,7 +190,7 @@ it('repeats nothing after a stream of calls is closed', async () => {
   const { first, client } = await pair({ balance: never });
   const calls = await client.calls();
   const waiting = calls.balance();
-  await expect.poll(() => first.inputsOf('balance'), PATIENCE).toHaveLength(1);
+  await expect.poll(() => first.inputsOf('balance')).toHaveLength(1);
   calls.close();
   await expect(waiting).rejects.toMatchObject({ code: 'stream_closed' });
   await expect(calls.balance()).rejects.toMatchObject({ code: 'stream_closed' });

@@ -5,6 +5,7 @@ import { ApiError } from '../../../../src/api/api-error.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 import { connectNode, type PayerNode } from '../../../../src/sdk/pay/node.ts';
 import { payer, type Budget, type Payer } from '../../../../src/sdk/pay/payer.ts';
+import { eventually } from '../../../harness/patience.ts';
 import { FakePayee, makePurse } from '../../../harness/pay/fake-payee.ts';
 import { FakeSeller } from '../../../harness/pay/fake-seller.ts';
 import { FakeWallet } from '../../../harness/pay/fake-wallet.ts';
@@ -121,7 +122,7 @@ describe('the node keeps count', () => {
     };
     const buyer = payer({ node, streamSat: 20_000n, budget: { perDaySat } });
     await buyer.fetch(url);
-    await vi.waitFor(() => expect(funded).toHaveLength(1), 20_000);
+    await eventually(() => expect(funded).toHaveLength(1));
     await Promise.allSettled(funded);
     await buyer.close();
     expect((await market.buyer.streams({})).streams.filter(({ peer }) => peer?.startsWith(url))).toHaveLength(channels);

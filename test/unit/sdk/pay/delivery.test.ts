@@ -135,7 +135,7 @@ describe.concurrent.each(WAYS)('by %s', (way) => {
     const buyer = await payerOf(way, url, { creditSat: 6n, budget: { perRequestSat: 100n } }, init);
     const leaving = new AbortController();
     const read = (await buyer.fetch(url, { ...init, signal: leaving.signal })).text().catch(String);
-    await expect.poll(() => copies, { timeout: 10_000 }).toBeGreaterThan(1);
+    await expect.poll(() => copies).toBeGreaterThan(1);
     leaving.abort();
     await read;
     expect(runs).toBe(1);

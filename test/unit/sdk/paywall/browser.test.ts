@@ -23,7 +23,7 @@ beforeAll(async () => {
     channels: [['buyer', 'shop']],
     rates: { sources: [(currency) => (currency === 'EUR' ? euros : 97_000)] },
   });
-}, 600_000);
+});
 afterAll(() => mesh.stop());
 
 function site(options: Partial<PaywallOptions> = {}, price: Price = { msat: 2_000n }) {

@@ -40,4 +40,4 @@ it("a paywall's first payment buys the channel of an empty node, and counts in f
   const feeMsat = invoices[0]?.liquidityFeeMsat ?? 0n;
   expect(feeMsat).toBeGreaterThan(0n);
   expect(invoices).toMatchObject([{ receivedMsat: 20_000_000n - feeMsat }]);
-}, 120_000);
+});

@@ -11,7 +11,7 @@ import { channelsOf } from '../../../harness/backup/lossy-mesh.ts';
 const MOST_FEES_MSAT = 5_000_000n;
 const asText = (_: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
 
-it('changes only by fees while channels open, splice and close', { timeout: 120_000 }, async () => {
+it('changes only by fees while channels open, splice and close', async () => {
   const policyOf = () => ({ minimumDepth: 3, toSelfDelay: 6, irrevocableDepth: 6 });
   const mesh = await Mesh.create({ seed: 'one balance', nodes: ['alice', 'bob'], policyOf, hasBlockNotices: true });
   onTestFinished(() => mesh.end());

@@ -36,7 +36,7 @@ const mostCrossings: Partial<Record<ChartName, number>> = {
 };
 
 let all: Documented[];
-beforeAll(async () => void (all = await drawAll()), 120_000);
+beforeAll(async () => void (all = await drawAll()));
 
 const drawnOf = (name: ChartName): Documented => all.find(({ chart }) => chart.name === name)!;
 

@@ -10,7 +10,7 @@ let descriptions: string[];
 beforeAll(async () => {
   const charts = await Promise.all(chartNames.map(chartOf));
   descriptions = charts.flatMap(({ states }) => states.flatMap(({ description }) => description ?? []));
-}, 60_000);
+});
 
 describe('links to the BOLTs', () => {
   it('splits a description into its sentences and a link', () => {

@@ -33,7 +33,7 @@ beforeAll(async () => {
     ['carol', 'dave', { announce: false }],
   ]);
   [alice, bob, carol, dave] = mesh.nodes as [MeshNode, MeshNode, MeshNode, MeshNode];
-}, 60_000);
+});
 
 afterEach(async () => {
   vi.restoreAllMocks();
@@ -308,7 +308,7 @@ describe('an HTLC in a blinded path', () => {
     expect(failures).toEqual(expected === MASKED ? [...inside, 'bob sends update_fail_htlc'] : []);
   });
 
-  it('leaves journals that an auditor can replay', { timeout: 60_000 }, () => {
+  it('leaves journals that an auditor can replay', () => {
     expect(journalFaults(mesh)).toEqual([]);
   });
 });

@@ -22,7 +22,7 @@ beforeAll(async () => {
     ['carol', 'erin', { announce: false }],
     ['dave', 'erin', { announce: false, pushMsat: 600_000_000n }],
   ]);
-}, 60_000);
+});
 
 const balanceOf = ({ node }: MeshNode): bigint =>
   [...node.channels.all()].reduce((sum, { data }) => sum + data.toLocalMsat, 0n);
@@ -57,7 +57,7 @@ async function pay(amountMsat: bigint, isCancelled: boolean, befall: () => void 
   return payment;
 }
 
-describe('a blinded payment between whole nodes', { timeout: 300_000 }, () => {
+describe('a blinded payment between whole nodes', () => {
   describe.each([
     ['that can succeed', false],
     ['that the payee refuses', true],
@@ -85,7 +85,7 @@ describe('a blinded payment between whole nodes', { timeout: 300_000 }, () => {
     });
 });
 
-it('a blinded payment that no channel of the payee carries alone comes over two', { timeout: 60_000 }, async () => {
+it('a blinded payment that no channel of the payee carries alone comes over two', async () => {
   mesh = await linkedMesh('parts', [
     ['alice', 'bob', { pushMsat: 0n }],
     ['bob', 'carol'],
@@ -100,7 +100,7 @@ it('a blinded payment that no channel of the payee carries alone comes over two'
   expect([status, new Set(paths).size > 1]).toEqual(['succeeded', true]);
 });
 
-it('a blinded HTLC that the chain gives back is failed as any other', { timeout: 60_000 }, async () => {
+it('a blinded HTLC that the chain gives back is failed as any other', async () => {
   mesh = await linkedMesh('chain', [
     ['alice', 'bob'],
     ['bob', 'carol'],
@@ -121,7 +121,7 @@ it('a blinded HTLC that the chain gives back is failed as any other', { timeout:
   expect(forwards).toMatchObject([{ failureCode: 'permanent_channel_failure' }]);
 });
 
-it('an invoice that no peer can hide says so, and is paid', { timeout: 60_000 }, async () => {
+it('an invoice that no peer can hide says so, and is paid', async () => {
   mesh = await linkedMesh('alone', [['alice', 'erin']]);
   const { paymentHash, status } = await pay(1_000_000n, false);
   expect([status, mesh.named('erin').node.payments.getInvoice(paymentHash).isHidden]).toEqual(['succeeded', false]);

@@ -20,7 +20,7 @@ let busy: BusyMesh;
 
 beforeEach(async () => {
   busy = await meshOf();
-}, 60_000);
+});
 
 const random = (): Uint8Array => busy.mesh.random.bytes(32);
 
@@ -48,7 +48,7 @@ async function reusable(more = {}) {
   return { ...made, paymentSecret: decodeInvoice(made.invoice).paymentSecret! };
 }
 
-describe('a spontaneous AMP payment', { timeout: 60_000 }, () => {
+describe('a spontaneous AMP payment', () => {
   it.each(['none', 'sameIndex'] as const)('settles across a restart, with the flaw %s', async (flaw) => {
     const set = setOf({ flaw });
     await send(set.slice(0, 1));
@@ -165,7 +165,7 @@ describe('a spontaneous AMP payment', { timeout: 60_000 }, () => {
   });
 });
 
-describe('an AMP invoice', { timeout: 60_000 }, () => {
+describe('an AMP invoice', () => {
   it('is paid twice at once, and each payment counts once', async () => {
     const { bob } = busy;
     await busy.call(bob, 'createwebhook', { url: 'https://shop.example/hook', types: ['invoice.paid'] });

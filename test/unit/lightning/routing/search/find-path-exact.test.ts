@@ -275,7 +275,7 @@ function expectAccepted({ context, request, edges }: Case, route: Route): void {
 describe.each([
   ['without inbound fees', false],
   ['with inbound fees', true],
-])('the search against brute force, %s', { timeout: 120_000 }, (_, hasInboundFees) => {
+])('the search against brute force, %s', (_, hasInboundFees) => {
   it('finds a route exactly where one exists, and none is cheaper', () => {
     let found = 0;
     for (let seed = 1; seed <= 6000; seed++) {

@@ -15,11 +15,11 @@ import { meshOf, restart, type BusyMesh } from '../../../../harness/storage/busy
 const preimage = 'a7'.repeat(32);
 const paymentHash = hexOf(sha256(bytesOf(preimage)));
 
-describe('an invoice', { timeout: 60_000 }, () => {
+describe('an invoice', () => {
   let busy: BusyMesh;
   beforeEach(async () => {
     busy = await meshOf();
-  }, 60_000);
+  });
 
   const shown = async (hash = paymentHash) =>
     (await busy.call(busy.bob, 'invoices', { paymentHash: hash })).invoices[0]!;
@@ -115,7 +115,7 @@ describe('an invoice', { timeout: 60_000 }, () => {
   });
 });
 
-it('an invoice with own hints or AMP buys no channel, also when it is renewed', { timeout: 60_000 }, async () => {
+it('an invoice with own hints or AMP buys no channel, also when it is renewed', async () => {
   const street = await Street.create();
   const routeHints = [`${street.shop.nodeId}:7x8x9:1:2:3`];
   for (const [terms, reason] of [

@@ -72,7 +72,7 @@ describe('sending over a given route', () => {
     expect(routesOf(paid)).toEqual(['bob dave', 'carol dave']);
   });
 
-  it('refuses a further part with another total or secret, or after 100 attempts', { timeout: 90_000 }, async () => {
+  it('refuses a further part with another total or secret, or after 100 attempts', async () => {
     const { alice, dave } = await diamond();
     const { paymentHash: target, paymentSecret } = await hashOf(dave);
     const part = { target, paymentSecret, via: ['bob', dave.nodeId], amountMsat: HALF_MSAT, totalMsat: amountMsat };

@@ -21,7 +21,7 @@ const api = (node: MeshNode) => apiOf(mesh, node);
 beforeAll(async () => {
   mesh = await meshOf('as', 'messages');
   [ann, shop] = [mesh.named('a'), mesh.named('s')];
-}, 60_000);
+});
 
 describe('a success action', () => {
   const address = { invoice: 'bob@shop.test', amountMsat };

@@ -11,6 +11,7 @@ import type { Store } from '../../../../../src/sdk/paywall/store.ts';
 import { Bill } from '../../../../../src/sdk/paywall/visit/bill.ts';
 import { BySecondVisit } from '../../../../../src/sdk/paywall/visit/streamed.ts';
 import { exampleOutput } from '../../../../harness/api/fake-node.ts';
+import { whenTruthy } from '../../../../harness/patience.ts';
 import { Instances, latch, paysBack, sellAt } from '../../../../harness/paywall/instances.ts';
 import { sessionOf } from '../../../../harness/paywall/session.ts';
 import { payFor, receiptOf } from '../../../../harness/paywall/shop.ts';
@@ -247,7 +248,7 @@ describe.skipIf(!hasPostgres)('a store in PostgreSQL', () => {
     async function withoutWait(asking: Promise<Response>): Promise<number> {
       let status: number | undefined;
       void asking.then((answer) => (status = answer.status));
-      await vi.waitUntil(() => server.query(`SELECT pg_cancel_backend(pid) ${WAITING}`).then(() => status), 20_000);
+      await whenTruthy(() => server.query(`SELECT pg_cancel_backend(pid) ${WAITING}`).then(() => status));
       return (await asking).status;
     }
 

@@ -57,11 +57,11 @@ describe('a stream channel', () => {
     await ask(payer.pay(2_000n));
     const { signature } = payer.sign(2_000n);
     await expect
-      .poll(() => reportsOf(payer).at(-1), { timeout: 10_000 })
+      .poll(() => reportsOf(payer).at(-1))
       .toEqual({ channel: payer.channel, totalMsat: 2_000n, spentMsat: 2_000n, signature: hexOf(signature) });
     shop.streams.set(payer.channel, { state: 'closing', reason: 'expiring' });
     let totalMsat = 2_000n;
-    await expect.poll(async () => (await ask(payer.pay((totalMsat += PRICE)))).status, { timeout: 10_000 }).toBe(402);
+    await expect.poll(async () => (await ask(payer.pay((totalMsat += PRICE)))).status).toBe(402);
     expect(await problemOf(await ask(payer.pay(totalMsat)))).toMatchObject({ name: 'session/closing' });
   });
 
@@ -79,7 +79,7 @@ describe('a stream channel', () => {
     const reader = (await ask(payer.open(2_000n))).body!.getReader();
     expect((await reader.read()).value).toHaveLength(1_000);
     shop.streams.set(payer.channel, { state: 'closing', reason: 'usedUp' });
-    await expect.poll(async () => (await ask(payer.pay(2_000n), {}, 'HEAD')).status, { timeout: 10_000 }).toBe(402);
+    await expect.poll(async () => (await ask(payer.pay(2_000n), {}, 'HEAD')).status).toBe(402);
     goOn();
     // So much was reserved before.
     expect((await reader.read()).value).toHaveLength(24);
@@ -117,9 +117,7 @@ describe('a stream channel', () => {
     // Nobody can make an invoice either.
     expect((await sell(shop, { msat: PRICE })(payer.pay(3_000n))).status).toBe(503);
     await shop.startNode();
-    await expect
-      .poll(async () => (await sell(shop, { msat: PRICE })(payer.pay(3_000n))).status, { timeout: 10_000 })
-      .toBe(200);
+    await expect.poll(async () => (await sell(shop, { msat: PRICE })(payer.pay(3_000n))).status).toBe(200);
   });
 
   it('is offered again to a node that has forgotten it', async () => {
@@ -127,7 +125,7 @@ describe('a stream channel', () => {
     const payer = await openStream(ask, PRICE);
     shop.streams.channels.clear();
     await ask(payer.pay(2_000n));
-    await expect.poll(() => shop.streams.channels.get(payer.channel)?.paidMsat, { timeout: 10_000 }).toBe(2_000n);
+    await expect.poll(() => shop.streams.channels.get(payer.channel)?.paidMsat).toBe(2_000n);
   });
 
   it('is forgotten when it has ended', async () => {
@@ -178,6 +176,6 @@ describe('a payer that closes its channel', () => {
     expect((await ask(payer.close(PRICE))).status).toBe(200);
     await shop.crash();
     await shop.startNode();
-    await expect.poll(() => shop.streams.closed.get(payer.channel), { timeout: 10_000 }).toBe(PRICE);
+    await expect.poll(() => shop.streams.closed.get(payer.channel)).toBe(PRICE);
   });
 });
