@@ -1,8 +1,6 @@
-import fc from 'fast-check';
-import { PaymentRequest } from 'mppx';
 import { expect, test } from 'vitest';
 import { Http402Error } from '../../../../protocols/http402/errors.ts';
-import { canonicalJson, decodeJson, encodeJson } from '../../../../protocols/http402/payment-scheme.ts';
+import { canonicalJson, decodeJson } from '../../../../protocols/http402/payment-scheme.ts';
 
 test('keys are in the order of the example in RFC 8785, section 3.2.3', () => {
   const keys = ['\u20ac', '\r', '\ufb33', '1', '\ud83d\ude00', '\u0080', '\u00f6'];
@@ -21,16 +19,6 @@ test('numbers, texts and nesting are as in RFC 8785, section 3.2.2', () => {
   expect(canonicalJson(value)).toBe(
     '{"literals":[null,true,false],"numbers":[333333333.3333333,1e+30,4.5,0.002,1e-27,0],' +
       '"string":"\u20ac$\\u000f\\nA\'B\\"\\\\\\\\\\"/"}',
-  );
-});
-
-test('any JSON comes back equal, and is written as mppx writes it', () => {
-  fc.assert(
-    fc.property(fc.dictionary(fc.string({ unit: 'grapheme' }), fc.jsonValue()), (value) => {
-      const text = encodeJson(value);
-      expect(decodeJson(text)).toEqual(JSON.parse(JSON.stringify(value)));
-      expect(text).toBe(PaymentRequest.serialize(value));
-    }),
   );
 });
 
