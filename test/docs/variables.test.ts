@@ -10,7 +10,7 @@ const READING = /(?:env\.|env\['|effort\('|findProgram\(')((?:RUNNEL|KILL)\w*)/g
 it('docs/internals/testing.md names every variable that the tests read', () => {
   const files = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' });
   const variables = files
-    .filter((file) => file.endsWith('.ts'))
+    .filter((file) => file.endsWith('.ts') && !file.includes('node_modules'))
     .flatMap((file) => [...readFileSync(join(root, 'test', file), 'utf8').matchAll(READING)])
     .map(([, name = '']) => name);
   const page = readFileSync(join(root, 'docs/internals/testing.md'), 'utf8');

@@ -1,8 +1,8 @@
 /** Runnel's payer buys from other people's servers. */
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
-import { Mppx, Transport } from 'mppx/server';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { payer } from '../../src/sdk/pay/payer.ts';
+import { Mppx, Transport } from '../extras/mppx-server.mjs';
 import { ApertureLike } from '../harness/http402/aperture-like.ts';
 import { startAperture } from '../harness/http402/aperture.ts';
 import { lightningSeller } from '../harness/http402/mppx.ts';

@@ -35,7 +35,7 @@ const fromCaller = (path: string): string => resolve(process.env.RUNNEL_CALLER ?
 function shortTests(): string[] {
   const all = readdirSync('test', { recursive: true, encoding: 'utf8' }).map((path) => `test/${path}`);
   return all
-    .filter((path) => path.endsWith('.test.ts') && !/^test\/(e2e|interop)\//.test(path))
+    .filter((path) => path.endsWith('.test.ts') && !/^test\/(e2e|extras|interop)\//.test(path))
     .filter((path) => tests.length === 0 || tests.some((prefix) => path.startsWith(prefix)))
     .filter((path) => !/^\/\/ @module-tag long$/m.test(readFileSync(path, 'utf8')))
     .sort();

@@ -29,7 +29,7 @@ export class Sandbox {
     });
     for (const path of [...listed.split('\0'), 'dist'].filter(existsSync))
       cpSync(path, join(folder, path), { recursive: true });
-    symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
+    for (const path of ['node_modules', 'test/extras/node_modules']) symlinkSync(resolve(path), join(folder, path));
     this.#git('init');
     this.#git('add', '.');
   }

@@ -37,7 +37,7 @@ function wrongCitations(text: string): string[] {
 it('cites sections of the BOLTs by their headings', () => {
   const files = FOLDERS.flatMap((folder) =>
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
-  ).filter((path) => /\.(tsx?|md)$/.test(path));
+  ).filter((path) => /\.(tsx?|md)$/.test(path) && !path.includes('node_modules'));
   const wrong = files.flatMap((path) =>
     wrongCitations(readFileSync(join(ROOT, path), 'utf8')).map((found) => `${path}:${found}`),
   );

@@ -1,9 +1,11 @@
 /** How many vouchers one core signs and verifies a second, without a server: Runnel's, and those of `mppx` from npm. */
-import { Session } from 'mppx/tempo';
-import { createClient, custom } from 'viem';
-import { privateKeyToAccount } from 'viem/accounts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+
+// This file runs from `dist`, which has no copy of `test/extras`.
+const TEMPO = new URL('../../../../test/extras/mppx-tempo.mjs', import.meta.url);
+const { Session, createClient, custom, privateKeyToAccount }: typeof import('../../../test/extras/mppx-tempo.mjs') =
+  await import(TEMPO.href);
 
 const SECRET = new Uint8Array(32).fill(0x5a);
 

@@ -1,6 +1,6 @@
 /** The method `lightning` for the package `mppx`, which has none. It buys and sells as the drafts of that method say. */
 import { createHash } from 'node:crypto';
-import { Credential, Method, z } from 'mppx';
+import { Credential, Method, z } from '../../extras/mppx.mjs';
 import type { CountingWallet } from './counting-wallet.ts';
 
 const credential = { payload: z.looseObject({}) };

@@ -1,4 +1,3 @@
-import { Challenge, Mcp } from 'mppx';
 import { describe, expect, test } from 'vitest';
 import { Http402Error } from '../../../../protocols/http402/errors.ts';
 import {
@@ -17,6 +16,7 @@ import {
   formatPaymentCredential,
   formatReceipt,
 } from '../../../../protocols/http402/payment-scheme.ts';
+import { Challenge, Mcp } from '../../../extras/mppx.mjs';
 
 const secretKey = 'a secret of 32 bytes or somewhat more';
 const request = { amount: '1', currency: 'sat', methodDetails: { invoice: 'lnbcrt10n1pexample' } };

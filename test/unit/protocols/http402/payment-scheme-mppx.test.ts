@@ -1,5 +1,4 @@
 import fc from 'fast-check';
-import { Challenge, Credential, PaymentRequest, Receipt } from 'mppx';
 import { describe, expect, test } from 'vitest';
 import { parseChallenges } from '../../../../protocols/http402/challenges.ts';
 import {
@@ -13,6 +12,7 @@ import {
   parseReceipt,
   paymentChallengesOf,
 } from '../../../../protocols/http402/payment-scheme.ts';
+import { Challenge, Credential, PaymentRequest, Receipt } from '../../../extras/mppx.mjs';
 import { challenge, receipt, request, rootKey, secretKey } from '../../../harness/http402/payment-samples.ts';
 
 const preimage = 'ab'.repeat(32);

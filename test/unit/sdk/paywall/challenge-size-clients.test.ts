@@ -1,9 +1,9 @@
 /** nginx answers 400 to a request with a line above 8,192 bytes. */
 import { createServer } from 'node:http';
 import { fetchWithL402, fetchWithMpp } from '@getalby/lightning-tools/402';
-import { Mppx } from 'mppx/client';
 import { expect, it } from 'vitest';
 import { payer } from '../../../../src/sdk/pay/payer.ts';
+import { Mppx } from '../../../extras/mppx-client.mjs';
 import { lightningCharge } from '../../../harness/http402/mppx.ts';
 import { meshFor } from '../../../harness/mesh/test-meshes.ts';
 import { listenFor } from '../../../harness/paywall/listen.ts';

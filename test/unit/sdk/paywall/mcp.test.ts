@@ -1,7 +1,7 @@
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
-import { McpClient } from 'mppx/mcp/client';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Paywall } from '../../../../src/sdk/paywall/paywall.ts';
+import { McpClient } from '../../../extras/mppx-mcp-client.mjs';
 import { CountingWallet } from '../../../harness/http402/counting-wallet.ts';
 import { lightningCharge, lightningSession } from '../../../harness/http402/mppx.ts';
 import { clientOf, textResult, toolServer } from '../../../harness/mcp/tools.ts';

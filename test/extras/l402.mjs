@@ -1,0 +1,1 @@
+export { MemoryTokenStore, PaymentResult, setupL402Interceptor, Wallet } from 'l402';

@@ -1,0 +1,1 @@
+export { McpClient } from 'mppx/mcp/client';

@@ -1,0 +1,1 @@
+export { Mppx, Transport } from 'mppx/server';

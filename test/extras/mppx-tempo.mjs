@@ -1,0 +1,3 @@
+export { Session } from 'mppx/tempo';
+export { createClient, custom } from 'viem';
+export { privateKeyToAccount } from 'viem/accounts';

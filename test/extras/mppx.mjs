@@ -1,0 +1,1 @@
+export { Challenge, Credential, Mcp, Method, PaymentRequest, Receipt, z } from 'mppx';
