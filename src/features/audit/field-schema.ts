@@ -8,7 +8,7 @@ import type {
 } from '../../../machines/channel/data.ts';
 
 /** Accepts an object with exactly the fields of the type. */
-export const object = <T extends object>(shape: { readonly [K in keyof T]-?: z.ZodType<T[K]> }): z.ZodType<T> =>
+export const object = <T extends object>(shape: { readonly [K in keyof T]-?: z.core.$ZodType<T[K]> }): z.ZodType<T> =>
   z.strictObject(shape) as unknown as z.ZodType<T>;
 
 export const bytes = (length: number): z.ZodType<Uint8Array> =>

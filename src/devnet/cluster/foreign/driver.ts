@@ -160,8 +160,8 @@ export const unreachable = (title: string, cause: unknown): ApiError =>
   });
 
 /** Reads an answer of a node. Throws `ApiError` if it has another form, as it may in another version. */
-export function readAnswer<T>(title: string, call: string, schema: z.ZodType<T>, answer: unknown): T {
-  const { data, error } = schema.safeParse(answer);
+export function readAnswer<T>(title: string, call: string, schema: z.core.$ZodType<T>, answer: unknown): T {
+  const { data, error } = z.safeParse(schema, answer);
   if (error === undefined) return data;
   const message = `${title} answered ${call} in a form that Runnel does not know: ${z.prettifyError(error)}`;
   throw new ApiError('unavailable', 'foreign_answer', message, {

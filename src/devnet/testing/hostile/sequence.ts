@@ -231,7 +231,7 @@ function withAccomplice(sequence: Sequence, random: Seeded): Sequence {
 function withCrowd(sequence: Sequence, dice: Dice): Sequence {
   const name = dice.random.pickIfAny(sequence.dishonest.filter((each) => dice.nearby.includes(each)));
   const isZeroFee = sequence.zeroFee?.some((each) => each === name);
-  const opening = { ...(draw(entryOf({ kind: 'crowd' }).schema, dice) as Move), isZeroFee };
+  const opening = { ...(draw(entryOf({ kind: 'crowd' }).schema as z.ZodType, dice) as Move), isZeroFee };
   const later = sequence.moves.map((move) => ({ ...(recast(move, name, CROWD) ?? move), block: move.block + 4 }));
   return withMoves(sequence, [opening, ...later]);
 }

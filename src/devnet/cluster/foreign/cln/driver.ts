@@ -160,7 +160,7 @@ export class ClnDriver implements Driver {
     return sent;
   }
 
-  async #ask<T>(method: string, params: object, schema: z.ZodType<T>): Promise<T> {
+  async #ask<T>(method: string, params: object, schema: z.core.$ZodType<T>): Promise<T> {
     return readAnswer(CLN, method, schema, await this.#call(method, params));
   }
 }

@@ -200,7 +200,7 @@ export class EclairDriver implements Driver {
     if (typeof failure === 'string') throw new ForeignRefusal('eclair', failure);
   }
 
-  async #ask<T>(method: string, form: Form, schema: z.ZodType<T>): Promise<T> {
+  async #ask<T>(method: string, form: Form, schema: z.core.$ZodType<T>): Promise<T> {
     return readAnswer('eclair', method, schema, await this.#call(method, form));
   }
 }

@@ -182,11 +182,11 @@ export class LndDriver implements Driver {
     return { ...(await this.#post('/v2/router/send', { ...payment, ...limits }, answers.payment)), destination };
   }
 
-  async #get<T>(path: string, schema: z.ZodType<T>): Promise<T> {
+  async #get<T>(path: string, schema: z.core.$ZodType<T>): Promise<T> {
     return readAnswer('lnd', path, schema, await this.#call('GET', path));
   }
 
-  async #post<T>(path: string, body: object, schema: z.ZodType<T>): Promise<T> {
+  async #post<T>(path: string, body: object, schema: z.core.$ZodType<T>): Promise<T> {
     return readAnswer('lnd', path, schema, await this.#call('POST', path, body));
   }
 }
