@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { spawn, type SpawnOptions } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -26,47 +26,8 @@ import { ChainRpcError } from '../../src/bitcoin/chain/errors.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { createClient, findApi, type Client } from '../../src/sdk/client/client.ts';
+import { Program } from '../harness/cli/program.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
-
-/** A process with what it has printed so far. */
-class Program {
-  readonly child: ChildProcess;
-  stdout = '';
-  stderr = '';
-  readonly #ended: Promise<unknown>;
-
-  constructor(command: string, args: readonly string[], options: Pick<SpawnOptions, 'uid' | 'gid'> = {}) {
-    const env = { PATH: process.env.PATH ?? '', HOME: folder };
-    this.child = spawn(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'], ...options });
-    this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
-    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
-    this.#ended = once(this.child, 'close');
-    running.add(this);
-    void this.#ended.then(() => running.delete(this));
-  }
-
-  get isRunning(): boolean {
-    return this.child.exitCode === null && this.child.signalCode === null;
-  }
-
-  /** The exit status. */
-  async end(): Promise<number | null> {
-    await this.#ended;
-    return this.child.exitCode;
-  }
-
-  stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
-    this.child.kill(signal);
-    return this.end();
-  }
-
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) {
-      if (!this.isRunning) throw new Error(`ended with ${this.child.exitCode}: ${this.stdout}${this.stderr}`);
-      await sleep(20);
-    }
-  }
-}
 
 const running = new Set<Program>();
 let folder: string;
@@ -80,13 +41,20 @@ let chainPort: number;
 
 beforeAll(() => compilePrograms(), 120_000);
 
+function start(command: string, args: readonly string[], user: Pick<SpawnOptions, 'uid' | 'gid'> = {}): Program {
+  const program = new Program(command, args, { env: { PATH: process.env.PATH ?? '', HOME: folder }, ...user });
+  running.add(program);
+  void program.ended.then(() => running.delete(program));
+  return program;
+}
+
 /** Returns a port that stays free, also while the chain is away from it. */
 const closedPort = async (): Promise<number> => (await freePorts(1))[0]!;
 
 /** The embedded chain in a process of its own; the same port again after it was stopped. */
 async function startChain(port: number): Promise<void> {
   rmSync(join(chainFolder, 'rpcport'), { force: true });
-  chain = new Program(process.execPath, [programPath('chain'), '--datadir', chainFolder, '--rpcport', String(port)]);
+  chain = start(process.execPath, [programPath('chain'), '--datadir', chainFolder, '--rpcport', String(port)]);
   await chain.until(() => existsSync(join(chainFolder, 'rpcport')));
   chainPort = Number(readFileSync(join(chainFolder, 'rpcport'), 'utf8'));
 }
@@ -147,7 +115,7 @@ function daemonArgs(...more: string[]): string[] {
   ];
 }
 
-const startDaemon = (...more: string[]): Program => new Program(process.execPath, daemonArgs(...more));
+const startDaemon = (...more: string[]): Program => start(process.execPath, daemonArgs(...more));
 
 /** A daemon that answers. */
 interface StartedDaemon {
@@ -166,7 +134,7 @@ async function startedDaemon(...more: string[]): Promise<StartedDaemon> {
 
 /** It ends by itself with this status, and one line that says why and shows no mistake of the program's. */
 async function expectEnd(daemon: Program, status: number, why: RegExp): Promise<void> {
-  expect([await daemon.end(), daemon.stderr]).toEqual([status, expect.stringMatching(why)]);
+  expect([await daemon.ended, daemon.stderr]).toEqual([status, expect.stringMatching(why)]);
   expect(daemon.stderr).toMatch(/^runneld: /);
   expect(daemon.stderr.match(/^runneld: /gm)).toHaveLength(1);
   expect(daemon.stdout + daemon.stderr).not.toMatch(
@@ -197,7 +165,7 @@ describe('a configuration that is wrong', () => {
   it.each(cases)('%s', async (_name, why, flags, file) => {
     if (file !== undefined) writeFileSync(join(dataDir, 'runneld.toml'), file);
     const daemon = startDaemon(...flags);
-    expect([await daemon.end(), daemon.stderr]).toEqual([2, expect.stringMatching(why)]);
+    expect([await daemon.ended, daemon.stderr]).toEqual([2, expect.stringMatching(why)]);
     expect(daemon.stderr).not.toMatch(/\n\s+at /);
     expect(readdirSync(dataDir)).toEqual(file === undefined ? [] : ['runneld.toml']);
   });
@@ -205,7 +173,7 @@ describe('a configuration that is wrong', () => {
   it('is refused with all its mistakes at once', async () => {
     writeFileSync(join(dataDir, 'runneld.toml'), 'color = "red"\n[channel]\nto_self_delay = 1\n');
     const daemon = startDaemon('--log-level', 'loud');
-    expect(await daemon.end()).toBe(2);
+    expect(await daemon.ended).toBe(2);
     for (const key of ['color', 'to_self_delay', '--log-level']) expect(daemon.stderr).toContain(key);
   });
 });
@@ -337,7 +305,7 @@ describe('a data folder that cannot be used', () => {
     const { daemon, client } = await startedDaemon();
     const { nodeId } = await client.getinfo();
     const second = startDaemon();
-    expect([await second.end(), second.stderr]).toEqual([1, expect.stringContaining(String(daemon.child.pid))]);
+    expect([await second.ended, second.stderr]).toEqual([1, expect.stringContaining(String(daemon.child.pid))]);
     expect((await client.getinfo()).nodeId).toBe(nodeId);
     expect(await daemon.stop()).toBe(0);
   });
@@ -406,7 +374,7 @@ describe('a data folder that cannot be used', () => {
       chmodSync(path, path === dataDir ? 0o555 : 0o444);
     }
     const before = bytesOf(dataDir);
-    const daemon = new Program(process.execPath, daemonArgs(), nobody);
+    const daemon = start(process.execPath, daemonArgs(), nobody);
     await expectEnd(daemon, 1, /runneld: .*(read-only|permission|written)/i);
     expect(bytesOf(dataDir)).toEqual(before);
     chmodSync(dataDir, 0o755);
@@ -415,7 +383,7 @@ describe('a data folder that cannot be used', () => {
   it('is refused if the disk has no room for it', async () => {
     // A limit on the size of files is the full disk that needs no privileges: blocks of 1,024 bytes.
     const limited = ['-c', `trap '' XFSZ; ulimit -f 30; exec "$@"`, 'bash', process.execPath, ...daemonArgs()];
-    await expectEnd(new Program('bash', limited), 1, /runnel\.db|room|disk/);
+    await expectEnd(start('bash', limited), 1, /runnel\.db|room|disk/);
   });
 
   it('is refused if one of the node’s ports is taken', async () => {

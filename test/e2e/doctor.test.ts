@@ -24,14 +24,9 @@ const SLOW = { timeout: 120_000 };
 
 beforeAll(compilePrograms, 300_000);
 afterEach(async () => {
-  for (const program of programs.splice(0)) await kill(program);
+  for (const program of programs.splice(0)) await program.stop('SIGKILL');
 });
 afterAll(() => rmSync(folder, { recursive: true }));
-
-async function kill(program: RunningProgram): Promise<void> {
-  program.child.kill('SIGKILL');
-  await program.ended;
-}
 
 function start(name: 'runneld' | 'chain', args: readonly string[], aheadSeconds = 0): RunningProgram {
   const clock = aheadSeconds === 0 ? {} : { NODE_OPTIONS: `--import ${shiftedClockUrl(aheadSeconds)}` };
@@ -120,9 +115,9 @@ describe('a daemon that runs', SLOW, () => {
     await finds(dataDir, 1, { backup: /^failed.*`seed` is missing/ });
     renameSync(join(dataDir, 'aside'), join(dataDir, 'seed'));
 
-    await kill(chain.program);
+    await chain.program.stop('SIGKILL');
     await finds(dataDir, 1, { chain: /^failed.*chain backend is unavailable/, clock: /^skipped/ });
-    await kill(daemon);
+    await daemon.stop('SIGKILL');
     await finds(dataDir, 3, { node: /^failed: the node does not run → start it/, chain: /^failed/ });
   });
 
@@ -131,7 +126,7 @@ describe('a daemon that runs', SLOW, () => {
     const dataDir = configure(chain.p2p);
     await startDaemon(dataDir);
     await finds(dataDir, 1, { chain: /^ok.*1 Bitcoin peer/, clock: /^failed.*90 min behind 1 Bitcoin peer/ });
-    await kill(chain.program);
+    await chain.program.stop('SIGKILL');
     await finds(dataDir, 1, { chain: /^failed.*peer.* → check this machine's connection/ });
   });
 
@@ -186,7 +181,7 @@ describe('a daemon that runs', SLOW, () => {
     await createClient(findApi(nodeDir)!).addtower({ address, own: true, name: 'attic' });
     await finds(towerDir, 0, { towers: /^ok.*1 own node/ });
     await finds(nodeDir, 0, { towers: /^ok: watched.*attic/ });
-    await kill(tower);
+    await tower.stop('SIGKILL');
     await finds(towerDir, 3, { node: /the tower does not run.*--tower-only/, chain: /^ok/ });
   });
 });

@@ -110,7 +110,7 @@ describe('a paid API', () => {
           folder,
           buyer,
         );
-        expect(await client.ended).toEqual([0, null]);
+        expect(await client.ended).toBe(0);
         return client.said;
       };
       expect(await buy('/now')).toMatch(/"celsius":.*\nIt cost 250 msat\.\n$/s);
@@ -153,7 +153,7 @@ describe('a paid API', () => {
         ...(await environmentOf(alice!, { can: ['pay'], budgetSat: 100n })),
         NODE_EXTRA_CA_CERTS: certificate,
       });
-      expect(await client.ended).toEqual([0, null]);
+      expect(await client.ended).toBe(0);
       expect(client.said).toMatch(/"celsius":.*\nIt cost 300 msat\.\n$/s);
 
       class AxiosWallet extends Wallet {
@@ -251,7 +251,7 @@ describe('a paid API', () => {
     try {
       await listener.says(/celsius/);
       demo.child.kill('SIGINT');
-      expect(await demo.ended).toEqual([0, null]);
+      expect(await demo.ended).toBe(0);
     } finally {
       listener.child.kill();
       await listener.ended;

@@ -161,7 +161,7 @@ describe.skipIf(!hasPostgres)('a paywall on PostgreSQL', () => {
         RUNNEL_PAYWALL_STORE: store,
       });
     const importing = run(server.url(), 'paywall', 'import', 'old');
-    expect([(await importing.ended)[0], importing.said]).toEqual([0, expect.stringContaining('4.75')]);
+    expect([await importing.ended, importing.said]).toEqual([0, expect.stringContaining('4.75')]);
 
     const flags = [
       'proxy',
@@ -173,7 +173,7 @@ describe.skipIf(!hasPostgres)('a paywall on PostgreSQL', () => {
       '0',
     ];
     const refused = run(server.url('missing'), ...flags);
-    expect([(await refused.ended)[0], refused.said]).toEqual([1, expect.stringContaining('"missing" does not exist')]);
+    expect([await refused.ended, refused.said]).toEqual([1, expect.stringContaining('"missing" does not exist')]);
     const proxy = run(server.url(), ...flags);
     onTestFinished(() => void proxy.child.kill('SIGKILL'));
     const url = await proxy.says(/Selling \S+ at (\S+)\n[^]*kept in PostgreSQL at/);

@@ -171,7 +171,7 @@ describe.skipIf(spawnSync('python3', ['--version']).status !== 0)('runnel proxy'
     const answer = await ask('/files/a?lines=10');
     proxy.child.kill('SIGINT');
     expect(await answer.text()).toHaveLength(1_000);
-    expect(await proxy.ended).toEqual([0, null]);
+    expect(await proxy.ended).toBe(0);
     await start('--behind-proxy');
     expect(await leftMsat()).toBe(before - 1_250);
     expect((await ask('/', { headers: { 'x-forwarded-proto': 'http' } })).status).toBe(403);

@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { descriptorOf } from '../../src/devnet/testing/simulated/validating-signer.ts';
+import { Program } from '../harness/cli/program.ts';
 import { runnelIn } from '../harness/cluster/signer.ts';
 
 it(
@@ -25,15 +24,12 @@ it(
     expect(made).toEqual({ status: 0, said: expect.stringContaining('seed, encrypted') });
 
     const args = [programPath('runnel'), 'signer', 'run', '--datadir', folder];
-    const signer = spawn(process.execPath, args, { env: {}, stdio: ['ignore', 'pipe', 'inherit'] });
-    onTestFinished(() => void signer.kill('SIGKILL'));
-    let log = '';
-    signer.stdout.on('data', (chunk) => (log += String(chunk)));
-    await expect.poll(() => log, { timeout: 60_000 }).toContain('the signer is waiting for its chain backend');
+    const signer = new Program(process.execPath, args, { env: {} });
+    onTestFinished(() => void signer.child.kill('SIGKILL'));
+    await signer.until(() => signer.stdout.includes('the signer is waiting for its chain backend'));
     await sleep(1_000);
-    expect(signer.exitCode).toBeNull();
-    signer.kill('SIGTERM');
-    expect(await once(signer, 'exit')).toEqual([0, null]);
+    expect(signer.child.exitCode).toBeNull();
+    expect(await signer.stop()).toBe(0);
 
     writeFileSync(passphrase, 'wrong horse\n');
     expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 1, said: expect.stringContaining('passphrase') });

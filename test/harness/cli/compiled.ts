@@ -1,8 +1,8 @@
 /** The command-line programs, as processes of their own, around a stand-in for the node. */
-import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
+import { Program } from './program.ts';
 
 const repo = resolve(import.meta.dirname, '../../..');
 
@@ -18,7 +18,6 @@ export interface Compiled {
     args: readonly string[],
     environment?: Record<string, string>,
   ): {
-    readonly pid: number;
     output(): string;
     kill(signal: NodeJS.Signals): void;
     done: Promise<Result>;
@@ -55,19 +54,10 @@ export async function programsWith(startNode: string): Promise<Compiled> {
 
   return {
     start(program, args, environment = {}) {
-      const child = spawn(process.execPath, [join(folder, `${program}.mjs`), ...args], {
-        env: { PATH: process.env.PATH ?? '', HOME: folder, ...environment },
-        stdio: ['ignore', 'pipe', 'pipe'],
-      });
-      let stdout = '';
-      let stderr = '';
-      child.stdout.setEncoding('utf8').on('data', (chunk: string) => (stdout += chunk));
-      child.stderr.setEncoding('utf8').on('data', (chunk: string) => (stderr += chunk));
-      const done = new Promise<Result>((resolve, reject) => {
-        child.on('error', reject);
-        child.on('close', (status) => resolve({ status, stdout, stderr }));
-      });
-      return { pid: child.pid ?? 0, output: () => stdout + stderr, kill: (signal) => void child.kill(signal), done };
+      const env = { PATH: process.env.PATH ?? '', HOME: folder, ...environment };
+      const running = new Program(process.execPath, [join(folder, `${program}.mjs`), ...args], { env });
+      const done = running.ended.then((status) => ({ status, stdout: running.stdout, stderr: running.stderr }));
+      return { output: () => running.said, kill: (signal) => void running.child.kill(signal), done };
     },
     remove: () => rmSync(folder, { recursive: true, force: true }),
   };

@@ -1,9 +1,9 @@
 /** `scripts/cluster` as a process, and what it leaves behind. */
-import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { z } from 'zod';
+import { Program } from '../cli/program.ts';
 import { isAlive, repo } from './programs.ts';
 
 /** Without a folder for it, npm keeps compiled code among the temporary files, where a cluster must leave nothing. */
@@ -29,31 +29,22 @@ const reportSchema = z.object({
 });
 
 /** `scripts/cluster` as a newcomer calls it, with everything that it says. */
-export class ClusterRun {
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | null>;
-  stdout = '';
-  stderr = '';
-
+export class ClusterRun extends Program {
   /** With `folder` for its temporary files. */
   constructor(folder: string, args: readonly string[], environment: NodeJS.ProcessEnv = {}) {
     // Elsewhere than in the checkout, where nobody answers questions.
-    this.child = spawn(join(repo, 'scripts/cluster'), args, {
+    super(join(repo, 'scripts/cluster'), args, {
       cwd: folder,
       env: { ...NO_CACHE_IN_TMPDIR, ...process.env, TMPDIR: folder, ...environment },
-      stdio: ['ignore', 'pipe', 'pipe'],
     });
-    this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
-    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
-    this.ended = new Promise((resolve) => this.child.once('close', resolve));
   }
 
   report(): z.output<typeof reportSchema> {
     return reportSchema.parse(JSON.parse(this.stdout));
   }
 
-  async saysOnStderr(text: string): Promise<void> {
-    await vi.waitFor(() => expect(this.stderr).toContain(text), { timeout: 90_000, interval: 100 });
+  saysOnStderr(text: string): Promise<void> {
+    return this.until(() => this.stderr.includes(text), `it says "${text}" on stderr`);
   }
 }
 

@@ -1,16 +1,16 @@
 /** Daemons for tests with Tor, on an embedded chain. They listen at their defaults, but on ports of their own. */
-import { spawn, execFile, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { onTestFinished, vi } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/common/runtime/clock.ts';
 import { endWithParentUrl, programPath } from '../../../src/devnet/cluster/programs.ts';
 import { startChainServer } from '../../../src/devnet/regtest/server.ts';
 import { createClient, findApi, type Client } from '../../../src/sdk/client/client.ts';
 import { TestChain } from '../chain/fixtures.ts';
+import { Program } from '../cli/program.ts';
 import { compilePrograms } from '../cluster/programs.ts';
 
 /** Tests outside a network namespace cannot have the usual ports. */
@@ -49,28 +49,15 @@ export async function torNodes() {
     const isLight = flags.includes('p2p');
     const login = ['--chain-rpc-url', `http://127.0.0.1:${server.port}`, '--chain-rpc-cookie-file', server.cookieFile];
     const [program, ...args] = [...wrapper, process.execPath, '--import', endWithParentUrl(), programPath('runneld')];
-    const child: ChildProcess = spawn(program!, [
-      ...args,
-      ...place,
-      ...(isLight ? [] : login),
-      '--api-port',
-      '0',
-      '--alias',
-      name,
-      ...flags,
-    ]);
-    let log = '';
-    for (const output of [child.stdout!, child.stderr!]) output.on('data', (text: Buffer) => (log += text.toString()));
-    const ended = once(child, 'close');
+    args.push(...place, ...(isLight ? [] : login), '--api-port', '0', '--alias', name, ...flags);
+    const daemon = new Program(program!, args, { stdio: 'pipe' });
     const stop = async (): Promise<void> => {
-      child.stdin!.on('error', () => {}).end();
-      await ended;
+      daemon.child.stdin!.on('error', () => {}).end();
+      await daemon.ended;
     };
     stops.push(stop);
-    await vi.waitFor(() => {
-      if (!log.includes(' ready') && !(isLight && findApi(join(folder, name))))
-        throw new Error(`${name} is not ready: ${log}`);
-    }, 120_000);
+    const isReady = () => daemon.said.includes(' ready') || (isLight && findApi(join(folder, name)) !== undefined);
+    await daemon.until(isReady, `${name} is ready`);
     const runnel = (...words: readonly string[]): Promise<string> =>
       promisify(execFile)(process.execPath, [programPath('runnel'), ...place, ...words]).then(
         ({ stdout }) => stdout,
