@@ -7,7 +7,7 @@ import { TRUNK_SAT, range, type Edge } from '../../src/devnet/cluster/topology.t
 import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
-import { Traffic } from '../harness/cluster/traffic.ts';
+import { expectedGains, Traffic } from '../harness/cluster/traffic.ts';
 import { askedSeed, effort } from '../harness/effort.ts';
 
 /** `RUNNEL_CASES=…` for more, `RUNNEL_SEED=…` for other moments. */
@@ -64,13 +64,7 @@ describe('a forwarding node that is killed while payments flow through it', () =
 
       // What each gained in its channels, to the msat.
       const gains = after.map((node, index) => channelBalance(node) - channelBalance(before[index]!));
-      const expected = [0n, 0n, 0n];
-      for (const { payer, payee, amountMsat, feeMsat } of paid) {
-        expected[cluster.nodes.indexOf(payer)]! -= amountMsat + feeMsat;
-        expected[cluster.nodes.indexOf(payee)]! += amountMsat;
-        expected[1]! += feeMsat;
-      }
-      expect(gains).toEqual(expected);
+      expect(gains).toEqual(expectedGains(outcomes, cluster.nodes, bob));
 
       const channelsOf = (snapshot: typeof after): string[] =>
         snapshot.flatMap(({ channels }) => channels.map(({ channelId }) => channelId));

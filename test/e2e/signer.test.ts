@@ -17,7 +17,7 @@ import { loadedIn, portsOf } from '../harness/cluster/footprint.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
 import { runnelIn, TestSigner, untilSigning } from '../harness/cluster/signer.ts';
-import { Traffic } from '../harness/cluster/traffic.ts';
+import { expectedGains, Traffic } from '../harness/cluster/traffic.ts';
 
 const TIMEOUT_MS = 240_000;
 const WAITING = { timeout: 60_000, interval: 100 };
@@ -191,15 +191,10 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', { tim
     await flow();
     await traffic.stop();
     const after = await takeSnapshot({ nodes });
-    const expected = before.map(channelBalance);
-    for (const { payer, payee, amountMsat, feeMsat, isPaid, isReceived } of await traffic.outcomes()) {
-      expect(isPaid).toBe(isReceived);
-      if (!isPaid) continue;
-      expected[nodes.indexOf(payer)]! -= amountMsat + feeMsat;
-      expected[nodes.indexOf(payee)]! += amountMsat;
-      expected[0]! += feeMsat;
-    }
-    expect(after.map(channelBalance)).toEqual(expected);
+    const outcomes = await traffic.outcomes();
+    expect(outcomes.filter(({ isPaid, isReceived }) => isPaid !== isReceived)).toEqual([]);
+    const gains = after.map((node, index) => channelBalance(node) - channelBalance(before[index]!));
+    expect(gains).toEqual(expectedGains(outcomes, nodes, alice));
     const { channels, alarms } = await signer.report();
     expect(channels.map((channel) => channel.balanceSat)).toEqual([
       await balanceSat(withBob),

@@ -10,13 +10,16 @@ const PAYERS_A_SIDE = 6;
 const REFUSED_MS = 200;
 const ASKED_AT_ONCE = 40;
 
-/** A payment that was tried, and both ends' knowledge of it. */
 interface Tried {
   readonly payer: NodeProcess;
   readonly payee: NodeProcess;
   readonly paymentHash: string;
   readonly amountMsat: bigint;
+  /** Whether the call of `pay` has answered that the payment succeeded. */
+  isAnsweredAsPaid: boolean;
 }
+
+type Outcome = Awaited<ReturnType<typeof outcomeOf>>;
 
 /** Two nodes pay each other until told to stop. What fails while their forwarder is down is tried as another payment. */
 export class Traffic {
@@ -27,10 +30,13 @@ export class Traffic {
   lastFailure = 'none';
   #isOver = false;
   readonly #ends: readonly [NodeProcess, NodeProcess];
+  readonly #mayEndsCrash: boolean;
   readonly #random: HashSeeded;
   readonly #payers: Promise<void>[] = [];
 
-  constructor(one: NodeProcess, other: NodeProcess, seed: string) {
+  /** Any error but a payer's refusal fails the test, unless the test brings down the two nodes themselves. */
+  constructor(one: NodeProcess, other: NodeProcess, seed: string, { mayEndsCrash = false } = {}) {
+    this.#mayEndsCrash = mayEndsCrash;
     this.#ends = [one, other];
     this.#random = new HashSeeded(`${seed} amounts`);
   }
@@ -42,10 +48,15 @@ export class Traffic {
     }
   }
 
-  /** Resolves when no payment is in flight. */
-  async stop(): Promise<void> {
+  /** Starts no more payments. Unlike `stop`, this also works while one of the two nodes is down. */
+  async close(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#payers);
+  }
+
+  /** Resolves when no payment is in flight. */
+  async stop(): Promise<void> {
+    await this.close();
     await waitUntil('no payment is in flight', 120_000, async () => {
       const left = await Promise.all(
         this.#ends.map(async ({ client }) => (await client.payments({ status: 'inFlight', limit: 1 })).total),
@@ -55,34 +66,64 @@ export class Traffic {
   }
 
   /** Asks both ends what has become of each payment. */
-  async outcomes() {
-    const outcomes: Awaited<ReturnType<typeof outcomeOf>>[] = [];
+  async outcomes(): Promise<Outcome[]> {
+    const outcomes: Outcome[] = [];
     await forEachLimited(this.tried, ASKED_AT_ONCE, async (tried) => void outcomes.push(await outcomeOf(tried)));
     return outcomes;
   }
 
   async #payOn(payer: NodeProcess, payee: NodeProcess): Promise<void> {
     while (!this.#isOver) {
-      // Every third stands in the commitments as an output.
-      const amountMsat = BigInt(1 + this.#random.below(this.tried.length % 3 === 0 ? 2_000_000 : 300_000));
-      const { invoice, paymentHash } = await payee.client.invoice({ amountMsat });
-      this.tried.push({ payer, payee, paymentHash, amountMsat });
-      this.inFlight++;
       try {
-        const { status, failure } = await payer.client.pay({ invoice: invoice!, timeoutSeconds: 20 });
-        if (status === 'succeeded') this.succeeded++;
-        else this.lastFailure = `${payer.name}: ${failure?.message ?? status}`;
+        await this.#pay(payer, payee);
       } catch (error) {
-        // Refused before it was tried, as with no route while the forwarder is down.
-        if (!(error instanceof ApiError) || error.kind === 'internal') throw error;
-        this.lastFailure = `${payer.name}: ${error.message}`;
-        await sleep(REFUSED_MS);
-      } finally {
-        this.inFlight--;
+        if (!this.#mayEndsCrash) throw error;
+        await this.#backOff(String(error));
       }
       await sleep(20);
     }
   }
+
+  async #pay(payer: NodeProcess, payee: NodeProcess): Promise<void> {
+    // Every third stands in the commitments as an output.
+    const amountMsat = BigInt(1 + this.#random.below(this.tried.length % 3 === 0 ? 2_000_000 : 300_000));
+    const { invoice, paymentHash } = await payee.client.invoice({ amountMsat });
+    const tried = { payer, payee, paymentHash, amountMsat, isAnsweredAsPaid: false };
+    this.tried.push(tried);
+    this.inFlight++;
+    try {
+      const { status, failure } = await payer.client.pay({ invoice: invoice!, timeoutSeconds: 20 });
+      tried.isAnsweredAsPaid = status === 'succeeded';
+      if (tried.isAnsweredAsPaid) this.succeeded++;
+      else this.lastFailure = `${payer.name}: ${failure?.message ?? status}`;
+    } catch (error) {
+      // Refused before it was tried, as with no route while the forwarder is down.
+      if (!(error instanceof ApiError) || error.kind === 'internal') throw error;
+      await this.#backOff(`${payer.name}: ${error.message}`);
+    } finally {
+      this.inFlight--;
+    }
+  }
+
+  #backOff(failure: string): Promise<void> {
+    this.lastFailure = failure;
+    return sleep(REFUSED_MS);
+  }
+}
+
+/** Returns what each of these nodes must have gained in its channels, in msat. */
+export function expectedGains(
+  outcomes: readonly Outcome[],
+  nodes: readonly NodeProcess[],
+  forwarder: NodeProcess,
+): bigint[] {
+  const gains = nodes.map(() => 0n);
+  for (const { payer, payee, amountMsat, feeMsat } of outcomes.filter(({ isPaid }) => isPaid)) {
+    gains[nodes.indexOf(payer)]! -= amountMsat + feeMsat;
+    gains[nodes.indexOf(payee)]! += amountMsat;
+    gains[nodes.indexOf(forwarder)]! += feeMsat;
+  }
+  return gains;
 }
 
 async function outcomeOf(tried: Tried) {
@@ -90,15 +131,15 @@ async function outcomeOf(tried: Tried) {
   const payment = await paymentOf(payer, paymentHash);
   const { invoices } = await payee.client.invoices({ paymentHash });
   const isReceived = invoices[0]?.status === 'paid' && invoices[0].receivedMsat === amountMsat;
-  return { ...tried, isPaid: payment?.status === 'succeeded', isReceived, feeMsat: payment?.feeMsat ?? 0n };
+  return { ...tried, invoices, isPaid: payment?.status === 'succeeded', isReceived, feeMsat: payment?.feeMsat ?? 0n };
 }
 
-/** Undefined for one that the node refused before it tried. */
+/** Undefined if the node refused the payment before it tried, or crashed before it had stored it. */
 async function paymentOf(payer: NodeProcess, paymentHash: string): Promise<Output<'payment'> | undefined> {
   try {
     return await payer.client.payment({ paymentHash });
   } catch (error) {
-    if (error instanceof ApiError && error.kind === 'notFound') return undefined;
+    if (error instanceof ApiError && error.code === 'payment_unknown') return undefined;
     throw error;
   }
 }
