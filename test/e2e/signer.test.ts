@@ -6,10 +6,10 @@ import { copyFileSync, cpSync, existsSync, mkdtempSync, readdirSync, renameSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { startNodeIn } from '../../scripts/bench/shared/start-node.ts';
 import { ChainProcess } from '../../src/devnet/cluster/chain-process.ts';
 import { giveCoins, waitForChain } from '../../src/devnet/cluster/funding.ts';
-import { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
-import { freePorts } from '../../src/devnet/cluster/ports.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { ProcessGroup, type ManagedProcess } from '../../src/devnet/cluster/process.ts';
 import { channelBalance, takeSnapshot } from '../../src/devnet/cluster/snapshot.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
@@ -48,11 +48,8 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', { tim
   const running = (): NodeProcess[] => [alice, bob, carol].filter(({ state }) => state === 'up');
   const channelOf = (node: NodeProcess, channel: string) => node.client.channel({ channel });
 
-  async function startNode(name: string, ...flags: string[]): Promise<NodeProcess> {
-    const [port = 0] = await freePorts(1);
-    const place = { dataDir: join(folder, name), logPath: join(folder, `${name}.log`), port, apiPort: 0 };
-    return NodeProcess.start(group, { name, ...place, chain, flags: ['--lightning-gossip-flush-ms', '200', ...flags] });
-  }
+  const startNode = (name: string, ...flags: string[]): Promise<NodeProcess> =>
+    startNodeIn(group, folder, { name, chain, flags: ['--lightning-gossip-flush-ms', '200', ...flags] });
 
   /** Each run of the signer records the scripts that it loads. */
   async function restartSigner(): Promise<void> {

@@ -7,9 +7,7 @@ import { parseScid } from '../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../protocols/invoice/encode.ts';
-import { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
-import { freePorts } from '../../src/devnet/cluster/ports.ts';
-import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { foreignOutcome, foreignPaysInvoice } from '../harness/foreign/foreign-payments.ts';
@@ -34,16 +32,12 @@ const firstNodes = (text: string): string[] =>
 
 for (const program of [lnd, coreLightning]) {
   describe.skipIf(program.path === undefined || bitcoind === undefined)(`blinded paths with ${program.name}`, () => {
-    const group = new ProcessGroup(() => {});
     let world: ForeignWorld;
     /** The ring is: the foreign node, `a`, `b`, `c`. */
     let a: NodeProcess, b: NodeProcess, c: NodeProcess;
 
     async function another(name: string): Promise<NodeProcess> {
-      const [port = 0, lightningPort = 0] = await freePorts(2);
-      const dataDir = `${a.options.dataDir}-${name}`;
-      const options = { ...a.options, name, dataDir, logPath: `${dataDir}.log`, port, lightningPort };
-      const node = await NodeProcess.start(group, options);
+      const node = await world.startRunnel(name);
       await world.chain.mine(1, (await node.client.newaddress()).address);
       return node;
     }
@@ -82,10 +76,7 @@ for (const program of [lnd, coreLightning]) {
         return undefined;
       });
     }, TIMEOUT_MS);
-    afterAll(async () => {
-      await group.stop();
-      await world?.stop();
-    }, TIMEOUT_MS);
+    afterAll(() => world?.stop(), TIMEOUT_MS);
 
     /** The paths of `c` are: from the foreign node; from `a` over `b`; from `a` over the foreign node. */
     async function invoiceOfC(index: number): Promise<string> {

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { startNodeIn } from '../../scripts/bench/shared/start-node.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
@@ -56,21 +57,16 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a gues
       start: async (options) => (guest = await Lnd.start(options, ['--wtclient.active'])),
     });
     folder = mkdtempSync(join(tmpdir(), 'runnel-guests-'));
-    const [port = 0, lightningPort = 0, towerPort] = await freePorts(3);
-    tower = await NodeProcess.start(group, {
+    const [towerPort] = await freePorts(1);
+    tower = await startNodeIn(group, folder, {
       name: 'attic',
-      dataDir: join(folder, 'attic'),
-      logPath: join(folder, 'attic.log'),
-      port,
-      lightningPort,
-      apiPort: 0,
       chain: world.bitcoind.ofRunnel.chain,
       flags: ['--tower', '--tower-listen', `127.0.0.1:${towerPort}`],
     });
     // The node beside the tower needs a coin for its anchors, and a channel through which the guest can pay it.
     await world.chain.mine(1, (await tower.client.newaddress()).address);
     await world.mine(100);
-    await guest.connect(tower.id, `127.0.0.1:${lightningPort}`);
+    await guest.connect(tower.id, `127.0.0.1:${tower.options.lightningPort}`);
     await guest.open({ nodeId: tower.id, fundingSat: 500_000n, pushMsat: 0n });
     await intoBlock(world);
     channel = await world.open('runnel');

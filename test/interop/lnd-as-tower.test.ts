@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { Block, type Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
+import { startNodeIn } from '../../scripts/bench/shared/start-node.ts';
+import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { SESSION_UPDATES } from '../../src/lightning/towers/lnd/session-store.ts';
@@ -32,11 +33,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
   let mallory: NodeProcess;
   let channel: string;
 
-  async function startNode(name: string): Promise<NodeProcess> {
-    const [port = 0] = await freePorts(1);
-    const files = { dataDir: join(folder, name), logPath: join(folder, `${name}.log`) };
-    return NodeProcess.start(group, { name, ...files, port, apiPort: 0, chain: shared.ofRunnel.chain });
-  }
+  const startNode = (name: string) => startNodeIn(group, folder, { name, chain: shared.ofRunnel.chain });
 
   /** Runs bob's command line, and returns what it printed. */
   async function runnel(...args: string[]): Promise<string> {

@@ -1,12 +1,8 @@
 /** Runnel pays through an lnd that charges inbound fees. An LDK node and a second Runnel node lie beyond lnd. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
-import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { ForeignWorld, startRunnel, type RunnelChannel } from '../harness/foreign/foreign-world.ts';
+import { ForeignWorld, type RunnelChannel } from '../harness/foreign/foreign-world.ts';
 import { TIMEOUT_MS } from '../harness/foreign/liquidity.ts';
 import type { Lnd } from '../harness/foreign/lnd.ts';
 import { lnd as program } from '../harness/foreign/programs.ts';
@@ -20,29 +16,22 @@ describe.skipIf(program.path === undefined || bitcoind === undefined)(
   "lnd's inbound fees",
   { timeout: TIMEOUT_MS },
   () => {
-    const group = new ProcessGroup(() => {});
-    let folder: string;
     let world: ForeignWorld;
     let lnd: Lnd;
     let channel: RunnelChannel;
     let second: NodeProcess;
 
     beforeAll(async () => {
-      folder = mkdtempSync(join(tmpdir(), 'runnel-inbound-'));
       world = await ForeignWorld.start(program, ['--accept-positive-inbound-fees']);
       lnd = world.foreign as Lnd;
       await world.openBeyond('foreign');
-      second = await startRunnel(group, folder, world.bitcoind.ofRunnel.chain, 'second');
+      second = await world.startRunnel('second');
       await second.client.connect({ nodeId: lnd.nodeId, address: lnd.address });
       await lnd.open({ nodeId: second.id, fundingSat: 1_000_000n, pushMsat: 0n });
       channel = await world.open('runnel');
       await world.gossipArrives();
     }, TIMEOUT_MS);
-    afterAll(async () => {
-      await group.stop();
-      await world?.stop();
-      rmSync(folder, { recursive: true, force: true });
-    }, TIMEOUT_MS);
+    afterAll(() => world?.stop(), TIMEOUT_MS);
 
     /** Sets the fee on all of lnd's channels, and waits until both Runnel nodes have it for all three. */
     async function charge(baseMsat: number, ppm: number): Promise<void> {

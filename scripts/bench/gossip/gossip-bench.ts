@@ -8,13 +8,13 @@ import { systemClock } from '../../../src/common/runtime/clock.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { DATABASE_FILE } from '../../../src/daemon/data-files.ts';
 import { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
-import { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { freePorts } from '../../../src/devnet/cluster/ports.ts';
+import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { defaultGossipLimits } from '../../../src/lightning/gossip/limits.ts';
 import { GossipStore } from '../../../src/lightning/gossip/store.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
 import { applyGraphChange } from '../../../src/lightning/routing/graph/graph-change.ts';
+import { startNodeIn } from '../shared/start-node.ts';
 import { announcementOf, nodeAnnouncementOf, someTimeBefore, updateOf, type ChannelPlan } from './signed-gossip.ts';
 
 export const REGTEST = fromString(CHAIN_HASHES.regtest, 'base16');
@@ -123,17 +123,8 @@ export class Bench {
     return join(this.folder, name);
   }
 
-  async startNode(name: string, flags: readonly string[] = []): Promise<NodeProcess> {
-    const [port = 0] = await freePorts(1);
-    return NodeProcess.start(this.group, {
-      name,
-      port,
-      apiPort: 0,
-      chain: this.chain,
-      dataDir: this.dataDir(name),
-      logPath: join(this.folder, `${name}.log`),
-      flags: ['--log-level', 'warn', ...flags],
-    });
+  startNode(name: string, flags: readonly string[] = []): Promise<NodeProcess> {
+    return startNodeIn(this.group, this.folder, { name, chain: this.chain, flags: ['--log-level', 'warn', ...flags] });
   }
 }
 

@@ -4,11 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
-import { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
+import { startNodeIn } from '../shared/start-node.ts';
 import { LDK_TERMS, startLdkNode, type Contact, type LdkNodeProcess, type LdkRole } from './ldk-node.ts';
 
 export const PATIENCE_MS = 90_000;
@@ -120,16 +119,11 @@ export class Market {
   }
 
   async #startRunnel(role: string, flags: readonly string[]): Promise<RunnelNode> {
-    const { name, dataDir } = this.#place(role);
-    const [port = 0, lightningPort = 0] = await freePorts(2);
-    const own = { name, dataDir, logPath: `${dataDir}.log`, port, lightningPort, apiPort: 0, flags };
-    const { id, client } = await NodeProcess.start(this.group, {
-      chain: this.chain,
-      chainPollMs: CHAIN_POLL_MS,
-      ...own,
-    });
+    const { name } = this.#place(role);
+    const own = { name, chain: this.chain, chainPollMs: CHAIN_POLL_MS, flags };
+    const { id, client, options } = await startNodeIn(this.group, this.folder, own);
     this.follow(name, async () => (await client.getinfo()).blockHeight);
-    return { contact: { nodeId: id, address: `127.0.0.1:${lightningPort}` }, client };
+    return { contact: { nodeId: id, address: `127.0.0.1:${options.lightningPort}` }, client };
   }
 
   #place(role: string): { name: string; dataDir: string } {

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { startNodeIn } from '../../../scripts/bench/shared/start-node.ts';
 import type { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type { Output } from '../../../src/sdk/client/client.ts';
@@ -376,21 +376,15 @@ export function replaceFolder(from: string, to: string): void {
   cpSync(from, to, { recursive: true });
 }
 
-export async function startRunnel(
+export function startRunnel(
   group: ProcessGroup,
   folder: string,
   chain: ChainProcess,
   name = 'runnel',
   flags: readonly string[] = [],
 ): Promise<NodeProcess> {
-  const [port = 0, lightningPort = 0] = await freePorts(2);
-  return NodeProcess.start(group, {
+  return startNodeIn(group, folder, {
     name,
-    dataDir: join(folder, name),
-    logPath: join(folder, `${name}.log`),
-    port,
-    lightningPort,
-    apiPort: 0,
     chain,
     chainBackend: chain.p2pPort === undefined ? 'bitcoind' : 'p2p',
     flags: ['--lightning-gossip-flush-ms', '200', '--log-level', 'debug', ...flags],
