@@ -3,8 +3,8 @@ import { dualFlows } from '../harness/foreign/dual-flows.ts';
 import { dualEclair } from '../harness/foreign/dual-peers.ts';
 import { OPENER_SAT, txidOf } from '../harness/foreign/dual-world.ts';
 import type { Eclair } from '../harness/foreign/eclair.ts';
+import { eventually } from '../harness/foreign/eventually.ts';
 import type { Side } from '../harness/foreign/foreign-world.ts';
-import { eventually } from '../harness/foreign/splice-world.ts';
 
 dualFlows(dualEclair, (dual) => {
   // BOLT 2 has no push in open_channel2. eclair names one in a record of its own, so the commitments differ.

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { dualEclair } from '../harness/foreign/dual-peers.ts';
 import { DEPTH, DualWorld } from '../harness/foreign/dual-world.ts';
+import { eventually } from '../harness/foreign/eventually.ts';
 import { atRest, commitmentDues, finish, forceClose, wallets } from '../harness/foreign/foreign-endings.ts';
 import { balancedBooks, TIMEOUT_MS } from '../harness/foreign/liquidity.ts';
-import { eventually } from '../harness/foreign/splice-world.ts';
 
 const SPLICE_SAT = 200_000n;
 

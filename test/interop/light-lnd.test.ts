@@ -1,13 +1,13 @@
 /** A light node stands between two lnd nodes, and reads the chain over Bitcoin's P2P protocol. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
+import { eventually } from '../harness/foreign/eventually.ts';
 import { foreignOutcome } from '../harness/foreign/foreign-payments.ts';
 import { ForeignWorld } from '../harness/foreign/foreign-world.ts';
 import { hashOf } from '../harness/foreign/invoice-hash.ts';
 import { balancedBooks, TIMEOUT_MS } from '../harness/foreign/liquidity.ts';
 import type { Lnd } from '../harness/foreign/lnd.ts';
 import { lnd } from '../harness/foreign/programs.ts';
-import { eventually } from '../harness/foreign/splice-world.ts';
 
 describe.skipIf(lnd.path === undefined || bitcoind === undefined)(
   'a light node and lnd',

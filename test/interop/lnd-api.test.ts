@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { calls } from '../../src/features/lnd/calls.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
-import { compilePrograms } from '../harness/cluster/programs.ts';
 import { lnd } from '../harness/foreign/programs.ts';
 import { startLndPair, startRunnelPair, type Pair } from '../harness/lnd-api/pairs.ts';
 import { runScript } from '../harness/lnd-api/script.ts';
@@ -43,7 +42,6 @@ it.skipIf(lnd.path === undefined || bitcoind === undefined)(
   'lnd answers as recorded',
   { timeout: 600_000 },
   async () => {
-    compilePrograms();
     const steps = await answersOf(await startLndPair(lnd.path!));
     const lines = Object.entries(steps).map(([step, answer]) => `${JSON.stringify(step)}: ${JSON.stringify(answer)}`);
     if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);

@@ -1,14 +1,10 @@
 /** lnd is the paying guest of a Runnel tower on a real bitcoind. A machine that lacks either skips this. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { startNodeIn } from '../../scripts/bench/shared/start-node.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
-import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { run } from '../harness/cli/in-process.ts';
 import { forceClose, intoBlock } from '../harness/foreign/foreign-endings.ts';
@@ -24,8 +20,6 @@ const PENALTY_FEE_SAT = 2_030n;
 const ANCHORS_SAT = 660n;
 
 describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a guest', { timeout: TIMEOUT_MS }, () => {
-  const group = new ProcessGroup(() => {});
-  let folder: string;
   /** Its Runnel node is the cheater. */
   let world: ForeignWorld;
   let guest: Lnd;
@@ -56,9 +50,8 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a gues
       ...lnd,
       start: async (options) => (guest = await Lnd.start(options, ['--wtclient.active'])),
     });
-    folder = mkdtempSync(join(tmpdir(), 'runnel-guests-'));
     const [towerPort] = await freePorts(1);
-    tower = await startNodeIn(group, folder, {
+    tower = await startNodeIn(world.site.group, world.site.folder, {
       name: 'attic',
       chain: world.bitcoind.ofRunnel.chain,
       flags: ['--tower', '--tower-listen', `127.0.0.1:${towerPort}`],
@@ -72,12 +65,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a gues
     channel = await world.open('runnel');
   }, TIMEOUT_MS);
 
-  afterAll(async () => {
-    await group.stop();
-    await world?.stop();
-    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`the tower's log is in ${folder}\n`);
-    else rmSync(folder, { recursive: true, force: true });
-  }, TIMEOUT_MS);
+  afterAll(() => world?.stop(), TIMEOUT_MS);
 
   it('is refused until it has paid, and then gets a session for legacy channels and one for anchors', async () => {
     const [address = '', invoice = ''] = (await runnel('tower', 'invite', 'lnd', '--price', '5000')).split('\n');

@@ -1,6 +1,5 @@
 /** lnd's watchtower watches for a Runnel node on a real bitcoind. A machine that lacks either skips this. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Block, type Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -8,15 +7,12 @@ import { z } from 'zod';
 import { startNodeIn } from '../../scripts/bench/shared/start-node.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
-import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { SESSION_UPDATES } from '../../src/lightning/towers/lnd/session-store.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { run } from '../harness/cli/in-process.ts';
-import { compilePrograms } from '../harness/cluster/programs.ts';
-import { startSharedBitcoind, type SharedBitcoind } from '../harness/foreign/foreign-bitcoind.ts';
-import { ForeignProcess } from '../harness/foreign/foreign-process.ts';
 import { Lnd } from '../harness/foreign/lnd.ts';
 import { lnd } from '../harness/foreign/programs.ts';
+import { Site } from '../harness/foreign/site.ts';
 import { stolenSat } from '../harness/towers/guarded.ts';
 
 const TIMEOUT_MS = 300_000;
@@ -25,15 +21,14 @@ const patiently = { timeout: 90_000, interval: 200 };
 const PENALTY_FEE_SAT = 12_175n;
 
 describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower", { timeout: TIMEOUT_MS }, () => {
-  const group = new ProcessGroup(() => {});
-  let folder: string;
-  let shared: SharedBitcoind;
+  let site: Site;
   let tower: Lnd;
   let bob: NodeProcess;
   let mallory: NodeProcess;
   let channel: string;
 
-  const startNode = (name: string) => startNodeIn(group, folder, { name, chain: shared.ofRunnel.chain });
+  const startNode = (name: string) =>
+    startNodeIn(site.group, site.folder, { name, chain: site.bitcoind.ofRunnel.chain });
 
   /** Runs bob's command line, and returns what it printed. */
   async function runnel(...args: string[]): Promise<string> {
@@ -62,7 +57,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
 
   /** Waits for transactions, mines a block, and returns those that it holds beside its coinbase. */
   async function intoBlock(): Promise<Transaction[]> {
-    const { chain } = shared;
+    const { chain } = site.bitcoind;
     await expect.poll(() => chain.mempool(), patiently).not.toEqual([]);
     await chain.mine(1);
     const hash = z.string().parse(await chain.rpc.call('getbestblockhash'));
@@ -70,35 +65,22 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
   }
 
   beforeAll(async () => {
-    compilePrograms();
-    folder = mkdtempSync(join(tmpdir(), 'runnel-lnd-tower-'));
-    shared = await startSharedBitcoind(group, folder);
-    const { chain } = shared;
+    site = await Site.start('lnd-tower');
+    const { chain } = site.bitcoind;
     [bob, mallory] = [await startNode('bob'), await startNode('mallory')];
     for (const { client } of [bob, mallory]) await chain.mine(1, (await client.newaddress()).address);
     await chain.mine(100);
     const [port] = await freePorts(1);
-    tower = await Lnd.start(
-      {
-        process: new ForeignProcess({ group, name: 'lnd', program: lnd.path!, folder }),
-        chain: shared.ofForeign.chain,
-      },
-      ['--watchtower.active', `--watchtower.listen=127.0.0.1:${port}`],
-    );
+    tower = await Lnd.start(site.placeFor(lnd), ['--watchtower.active', `--watchtower.listen=127.0.0.1:${port}`]);
   }, TIMEOUT_MS);
 
-  afterAll(async () => {
-    await group.stop();
-    shared?.stop();
-    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`logs are in ${folder}\n`);
-    else rmSync(folder, { recursive: true, force: true });
-  }, TIMEOUT_MS);
+  afterAll(() => site?.stop(), TIMEOUT_MS);
 
   it('grants a session, and the owner learns which states it comes too late for', async () => {
     await mallory.client.connect({ nodeId: bob.id, address: bob.address });
     ({ channelId: channel } = await mallory.client.open({ nodeId: bob.id, amountSat: 1_000_000n }));
     await intoBlock();
-    await shared.chain.mine(6);
+    await site.bitcoind.chain.mine(6);
     await usable();
     await pay(1_000_000n);
     const address = await tower.towerAddress();
@@ -110,7 +92,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
 
   it('takes more states than a session holds, through a kill of the node and a restart of its own', async () => {
     await mallory.stop();
-    cpSync(mallory.options.dataDir, join(folder, 'kept'), { recursive: true });
+    cpSync(mallory.options.dataDir, join(site.folder, 'kept'), { recursive: true });
     await mallory.restart();
     await usable();
     await pay(1_000_000n, 20);
@@ -131,10 +113,10 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
     await bob.kill();
     await mallory.stop();
     rmSync(mallory.options.dataDir, { recursive: true });
-    cpSync(join(folder, 'kept'), mallory.options.dataDir, { recursive: true });
+    cpSync(join(site.folder, 'kept'), mallory.options.dataDir, { recursive: true });
     await mallory.restart();
     await mallory.client.close({ channel, force: true });
-    await expect.poll(() => shared.chain.mempool(), patiently).not.toEqual([]);
+    await expect.poll(() => site.bitcoind.chain.mempool(), patiently).not.toEqual([]);
     await mallory.kill();
     // A child for the commitment's fee may be beside it, and has the smaller number of outputs.
     const commitment = (await intoBlock()).reduce((one, other) => (one.outs.length > other.outs.length ? one : other));

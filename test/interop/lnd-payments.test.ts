@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sumOf } from '../../protocols/units.ts';
 import { Traffic } from '../../scripts/bench/splice/traffic.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
+import { eventually } from '../harness/foreign/eventually.ts';
 import { atRest, commitmentDues, finish, intoBlock, wallets } from '../harness/foreign/foreign-endings.ts';
 import { foreignPays, foreignPaysInvoice, outcomeOf, runnelPays } from '../harness/foreign/foreign-payments.ts';
 import { ForeignWorld, type RunnelChannel, type Side } from '../harness/foreign/foreign-world.ts';
@@ -10,7 +11,6 @@ import { hashOf } from '../harness/foreign/invoice-hash.ts';
 import { balancedBooks, balancesOf, TIMEOUT_MS } from '../harness/foreign/liquidity.ts';
 import type { Lnd } from '../harness/foreign/lnd.ts';
 import { lnd as program } from '../harness/foreign/programs.ts';
-import { eventually } from '../harness/foreign/splice-world.ts';
 import { holdAt } from '../harness/foreign/zero-fee-peers.ts';
 
 const SIDES: readonly Side[] = ['runnel', 'foreign'];

@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Traffic } from '../../scripts/bench/splice/traffic.ts';
+import { eventually } from '../harness/foreign/eventually.ts';
 import { HIGHER_FEERATE_PER_KW, IN_SAT, inChannel, OUT_SAT, spliceFlows } from '../harness/foreign/splice-flows.ts';
-import { eventually } from '../harness/foreign/splice-world.ts';
 import { splicingCoreLightning } from '../harness/foreign/splicing-peers.ts';
 
 spliceFlows(splicingCoreLightning);
@@ -35,7 +35,7 @@ inChannel(splicingCoreLightning, 'a splice with Core Lightning that meets paymen
       await eventually(async () => expect(await peer.numPending!()).toBe(1));
     });
     expect(await outcome).toContain('TEMPORARY_CHANNEL_FAILURE');
-    expect(readFileSync(join(world.folder, 'core-lightning.log'), 'utf8')).not.toContain('too slow');
+    expect(readFileSync(join(world.site.folder, 'core-lightning.log'), 'utf8')).not.toContain('too slow');
     await world.linked();
     await peer.forgetFailures!();
     const splice = await world.broadcast();
@@ -58,7 +58,7 @@ inChannel(splicingCoreLightning, 'a splice with Core Lightning that meets paymen
   // An update of Runnel often crosses its stfu. Its command never returns then, and it makes no splice.
   it("fails no payment of Runnel's if Core Lightning begins it", async () => {
     const numPauses = (): number =>
-      readFileSync(join(world.folder, 'core-lightning.log'), 'utf8').split('peer_out WIRE_STFU').length;
+      readFileSync(join(world.site.folder, 'core-lightning.log'), 'utf8').split('peer_out WIRE_STFU').length;
     const before = numPauses();
     await underTraffic(async () => {
       world.peer.spliceOut(OUT_SAT).catch(() => {});
@@ -73,7 +73,7 @@ inChannel(splicingCoreLightning, 'a splice with Core Lightning that meets troubl
   it.each(['-WIRE_TX_SIGNATURES', '-WIRE_COMMITMENT_SIGNED', '+WIRE_TX_SIGNATURES'])(
     'is completed on the next connection after %s',
     async (cut) => {
-      const file = join(world.folder, 'disconnect');
+      const file = join(world.site.folder, 'disconnect');
       writeFileSync(file, `${cut}\n`);
       await world.peer.restart([`--dev-disconnect=${file}`]);
       await world.linked();
@@ -87,7 +87,7 @@ inChannel(splicingCoreLightning, 'a splice with Core Lightning that meets troubl
   it("stays when Runnel declines the peer's replacement", async () => {
     const splice = await world.negotiate(() => world.runnel.client.spliceIn({ ...world.ref, amountSat: IN_SAT }));
     await expect(world.peer.replace!(OUT_SAT, HIGHER_FEERATE_PER_KW)).rejects.toThrow('Core Lightning refused');
-    expect(readFileSync(join(world.folder, 'core-lightning.log'), 'utf8')).toContain('which replaces it itself');
+    expect(readFileSync(join(world.site.folder, 'core-lightning.log'), 'utf8')).toContain('which replaces it itself');
     await world.linked();
     await world.lock(splice, 'runnel', IN_SAT);
   });

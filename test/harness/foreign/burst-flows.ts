@@ -7,13 +7,13 @@ import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vit
 import { sumOf, type Msat, type Sat } from '../../../protocols/units.ts';
 import { payFromFaucet } from '../../../src/devnet/cluster/chain/faucet.ts';
 import { bitcoind } from '../chain/bitcoind.ts';
+import { eventually } from './eventually.ts';
 import { intoBlock } from './foreign-endings.ts';
 import { foreignPays, outcomeOf, runnelPays, type HeldPayment } from './foreign-payments.ts';
 import { ForeignWorld, type RunnelChannel, type Side } from './foreign-world.ts';
 import { hashOf } from './invoice-hash.ts';
 import { TIMEOUT_MS } from './liquidity.ts';
 import type { ForeignProgram } from './programs.ts';
-import { eventually } from './splice-world.ts';
 
 /** This is the fee reserve for one channel. */
 export const RESERVE_SAT: Sat = 10_000n;

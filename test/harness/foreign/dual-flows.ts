@@ -4,6 +4,7 @@ import { matchesState } from 'xstate';
 import { bitcoind } from '../chain/bitcoind.ts';
 import type { DualProgram } from './dual-peers.ts';
 import { DEPTH, DualWorld, OPENER_SAT, txidOf } from './dual-world.ts';
+import { eventually } from './eventually.ts';
 import { USUAL_SAT_PER_KW } from './foreign-bitcoind.ts';
 import {
   atRest,
@@ -19,7 +20,6 @@ import {
 import { claim, hold, refuse, runnelPays } from './foreign-payments.ts';
 import { otherSide, type RunnelChannel, type Side } from './foreign-world.ts';
 import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
-import { eventually } from './splice-world.ts';
 
 const SIDES: readonly Side[] = ['runnel', 'foreign'];
 const SPLICE_SAT = 200_000n;

@@ -3,10 +3,10 @@ import { expect, vi } from 'vitest';
 import { matchesState } from 'xstate';
 import { z } from 'zod';
 import type { DualProgram } from './dual-peers.ts';
+import { eventually } from './eventually.ts';
 import { runnelPays } from './foreign-payments.ts';
 import { ForeignWorld, type RunnelChannel, type Side } from './foreign-world.ts';
 import { LossyLink } from './lossy-link.ts';
-import { eventually } from './splice-world.ts';
 
 export const OPENER_SAT = 1_000_000n;
 /** With this rule Runnel adds as much as the opener brings, in all channels of a test. */

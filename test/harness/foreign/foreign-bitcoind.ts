@@ -23,8 +23,6 @@ export interface SharedBitcoind {
   /** A light node reads the chain from this one, if bitcoind was started to serve such nodes. */
   readonly ofLightNode: ChainProcess;
   readonly ofForeign: { readonly chain: ForeignChain; readonly fees: FeeRelay };
-  /** Ends the relays; the process ends with its group. */
-  stop(): void;
 }
 
 export async function startSharedBitcoind(
@@ -61,6 +59,7 @@ export async function startSharedBitcoind(
   const relay = (at: number): Promise<FeeRelay> =>
     FeeRelay.start({ port: at, chainUrl: chain.url, satPerKw: USUAL_SAT_PER_KW });
   const [runnelFees, foreignFees] = [await relay(runnelPort), await relay(foreignPort)];
+  group.afterStop(async () => [runnelFees, foreignFees].forEach((fees) => fees.stop()));
   const known = { rpcPort: foreignPort, cookieFile, bitcoinCli: findBitcoinCli() ?? 'bitcoin-cli' };
   const options = { kind: 'bitcoind', folder: dataDir, logPath, p2pPort } as const;
   return {
@@ -68,9 +67,5 @@ export async function startSharedBitcoind(
     ofRunnel: { chain: seenAt(runnelPort), fees: runnelFees },
     ofLightNode: new ChainProcess('bitcoind', daemon, { port, cookieFile }, { group, options }),
     ofForeign: { chain: await describeChain(chain.rpc, known), fees: foreignFees },
-    stop: () => {
-      runnelFees.stop();
-      foreignFees.stop();
-    },
   };
 }

@@ -2,26 +2,22 @@
  * Runnel stands between an LDK node and a node of another implementation, which has an LDK node of its own beyond it,
  * all on one bitcoind.
  */
-import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseScid } from '../../../protocols/gossip/short-channel-id.ts';
-import { startNodeIn } from '../../../scripts/bench/shared/start-node.ts';
 import type { ChainProcess } from '../../../src/devnet/cluster/chain-process.ts';
 import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import type { Output } from '../../../src/sdk/client/client.ts';
-import { compilePrograms } from '../cluster/programs.ts';
 import { TestSigner } from '../cluster/signer.ts';
 import { fundLdk } from '../ldk/funding.ts';
 import { LdkNode } from '../ldk/node.ts';
-import { startSharedBitcoind, type SharedBitcoind } from './foreign-bitcoind.ts';
+import type { SharedBitcoind } from './foreign-bitcoind.ts';
 import type { ForeignChannel, ForeignNode } from './foreign-node.ts';
-import { ForeignProcess } from './foreign-process.ts';
 import type { ForeignProgram } from './programs.ts';
+import { Site } from './site.ts';
 
 const WAIT_MS = 150_000;
 const COINS = 8;
@@ -46,24 +42,15 @@ export type RunnelChannel = Output<'channel'>;
 export class ForeignWorld {
   #runnel: NodeProcess;
   readonly foreign: ForeignNode;
-  readonly bitcoind: SharedBitcoind;
+  readonly site: Site;
   /** `near` has channels with Runnel, `far` with the foreign node. */
   readonly ldks: { readonly near: LdkNode; readonly far: LdkNode };
   /** Holds Runnel's keys, if the world was started with `hasSigner`. */
   readonly signer: TestSigner | undefined;
-  readonly #group: ProcessGroup;
-  readonly #folder: string;
   #numRestores = 0;
 
-  private constructor(
-    parts: Pick<ForeignWorld, 'runnel' | 'foreign' | 'bitcoind' | 'ldks' | 'signer'>,
-    group: ProcessGroup,
-    folder: string,
-  ) {
-    ({ runnel: this.#runnel, foreign: this.foreign, bitcoind: this.bitcoind, ldks: this.ldks } = parts);
-    this.signer = parts.signer;
-    this.#group = group;
-    this.#folder = folder;
+  private constructor(parts: Pick<ForeignWorld, 'runnel' | 'foreign' | 'site' | 'ldks' | 'signer'>) {
+    ({ runnel: this.#runnel, foreign: this.foreign, site: this.site, ldks: this.ldks, signer: this.signer } = parts);
   }
 
   /** All have coins; nobody is connected. */
@@ -73,14 +60,11 @@ export class ForeignWorld {
     runnelFlags: readonly string[] = [],
     { isLight = false, hasSigner = false } = {},
   ): Promise<ForeignWorld> {
-    compilePrograms();
-    const folder = mkdtempSync(join(tmpdir(), `runnel-${program.name}-`));
-    const group = new ProcessGroup(() => {});
+    const site = await Site.start(program.name, [], { servesLightNodes: isLight });
+    const { group, folder, bitcoind } = site;
     try {
-      const bitcoind = await startSharedBitcoind(group, folder, [], { servesLightNodes: isLight });
       await bitcoind.chain.mine(FIRST_USABLE_HEIGHT);
-      const process = new ForeignProcess({ group, name: program.name, program: program.path!, folder, extraArgs });
-      const foreign = await program.start({ process, chain: bitcoind.ofForeign.chain });
+      const foreign = await program.start(site.placeFor(program, extraArgs));
       const chain = isLight ? bitcoind.ofLightNode : bitcoind.ofRunnel.chain;
       const signer = hasSigner
         ? await TestSigner.init(group, bitcoind.ofRunnel.chain, join(folder, 'signer'), 'wpkh')
@@ -88,11 +72,11 @@ export class ForeignWorld {
       signer?.setPolicy(WIDE_POLICY);
       signer?.pair(join(folder, 'runnel'));
       await signer?.restart();
-      const runnel = await startRunnel(group, folder, chain, 'runnel', runnelFlags);
+      const runnel = await site.startRunnel('runnel', runnelFlags, chain);
       const ldk = (name: string, seed: number): Promise<LdkNode> =>
         LdkNode.start({ name, chain: bitcoind.chain.rpc, seed });
       const ldks = { near: await ldk('near', 1), far: await ldk('far', 2) };
-      const world = new ForeignWorld({ runnel, foreign, bitcoind, ldks, signer }, group, folder);
+      const world = new ForeignWorld({ runnel, foreign, site, ldks, signer });
       await world.#fund();
       return world;
     } catch (error) {
@@ -101,34 +85,27 @@ export class ForeignWorld {
     }
   }
 
-  /** Ends all; with RUNNEL_KEEP_LOGS the folder with everybody's log and data stays. */
   async stop(): Promise<void> {
     for (const node of Object.values(this.ldks)) await node.stop();
-    await this.#group.stop();
-    this.bitcoind.stop();
-    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`logs are in ${this.#folder}\n`);
-    else rmSync(this.#folder, { recursive: true, force: true });
+    await this.site.stop();
   }
 
   /** Starts a further node of another implementation on the same chain, without coins. It ends with the world. */
-  startForeign({ name, path, start }: ForeignProgram): Promise<ForeignNode> {
-    const process = new ForeignProcess({
-      group: this.#group,
-      name,
-      program: path!,
-      folder: this.#folder,
-      extraArgs: [],
-    });
-    return start({ process, chain: this.bitcoind.ofForeign.chain });
+  startForeign(program: ForeignProgram): Promise<ForeignNode> {
+    return program.start(this.site.placeFor(program));
   }
 
   /** Starts a further Runnel node in the same way. */
-  startRunnel(name: string, chain = this.bitcoind.ofRunnel.chain): Promise<NodeProcess> {
-    return startRunnel(this.#group, this.#folder, chain, name);
+  startRunnel(name: string, chain?: ChainProcess): Promise<NodeProcess> {
+    return this.site.startRunnel(name, [], chain);
   }
 
   get runnel(): NodeProcess {
     return this.#runnel;
+  }
+
+  get bitcoind(): SharedBitcoind {
+    return this.site.bitcoind;
   }
 
   get chain(): ChainProcess {
@@ -264,7 +241,7 @@ export class ForeignWorld {
     const seed = this.signer === undefined ? ['--restore-seed', words] : [];
     copyFileSync(join(dataDir, 'channel.backup'), backup);
     rmSync(dataDir, { recursive: true });
-    this.#runnel = await NodeProcess.start(this.#group, {
+    this.#runnel = await NodeProcess.start(this.site.group, {
       ...options,
       dataDir: restoredDir,
       flags: [...flags, ...seed, ...(hasBackup ? ['--restore-backup', backup] : [])],
@@ -374,19 +351,4 @@ const mnemonicIn = (dataDir: string): string =>
 export function replaceFolder(from: string, to: string): void {
   rmSync(to, { recursive: true, force: true });
   cpSync(from, to, { recursive: true });
-}
-
-export function startRunnel(
-  group: ProcessGroup,
-  folder: string,
-  chain: ChainProcess,
-  name = 'runnel',
-  flags: readonly string[] = [],
-): Promise<NodeProcess> {
-  return startNodeIn(group, folder, {
-    name,
-    chain,
-    chainBackend: chain.p2pPort === undefined ? 'bitcoind' : 'p2p',
-    flags: ['--lightning-gossip-flush-ms', '200', '--log-level', 'debug', ...flags],
-  });
 }

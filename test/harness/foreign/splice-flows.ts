@@ -1,9 +1,10 @@
 /** Every node that splices goes through these flows with Runnel, in one channel after the other. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bitcoind } from '../chain/bitcoind.ts';
+import { eventually } from './eventually.ts';
 import type { Side } from './foreign-world.ts';
 import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
-import { eventually, SpliceWorld } from './splice-world.ts';
+import { SpliceWorld } from './splice-world.ts';
 import type { SplicingProgram } from './splicing-peers.ts';
 
 export const IN_SAT = 300_000n;

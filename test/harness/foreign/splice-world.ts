@@ -1,26 +1,18 @@
 /** Runnel has one announced channel with a node of another implementation, and counts what its balance must be. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { z } from 'zod';
 import { Traffic, type Payer } from '../../../scripts/bench/splice/traffic.ts';
 import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { giveCoins } from '../../../src/devnet/cluster/funding.ts';
-import type { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
-import { compilePrograms } from '../cluster/programs.ts';
-import { startSharedBitcoind, type SharedBitcoind } from './foreign-bitcoind.ts';
-import { startRunnel, type RunnelChannel, type Side } from './foreign-world.ts';
+import { eventually } from './eventually.ts';
+import type { Side } from './foreign-world.ts';
+import { PairWorld } from './pair-world.ts';
+import { Site } from './site.ts';
 import type { SplicingPeer, SplicingProgram } from './splicing-peers.ts';
 
 const CAPACITY_SAT = 2_000_000n;
 /** The first amount is dust, and the second needs a signature on each funding. Both have fractions of a satoshi. */
 const AMOUNTS_MSAT = [5_001n, 2_000_123n];
-
-/** Does what `expect.poll` does, which hooks cannot use. */
-export const eventually = <T>(check: () => Promise<T>): Promise<T> =>
-  vi.waitFor(check, { timeout: 90_000, interval: 200 });
 
 /** A splice waits in the mempool. */
 export interface Broadcast {
@@ -28,25 +20,17 @@ export interface Broadcast {
   readonly feeSat: bigint;
 }
 
-export class SpliceWorld {
-  folder!: string;
-  runnel!: NodeProcess;
-  peer!: SplicingPeer;
-  #bitcoind: SharedBitcoind | undefined;
-  readonly #group = new ProcessGroup(() => {});
-  #channelId = '';
+export class SpliceWorld extends PairWorld<SplicingPeer> {
   #program!: SplicingProgram;
   #capacitySat = CAPACITY_SAT;
   #localMsat = (CAPACITY_SAT * 1_000n) / 2n;
 
   async start(program: SplicingProgram, opener: Side): Promise<void> {
-    compilePrograms();
     this.#program = program;
-    const folder = (this.folder = mkdtempSync(join(tmpdir(), 'runnel-splice-')));
-    const bitcoind = (this.#bitcoind = await startSharedBitcoind(this.#group, folder));
+    this.site = await Site.start('splice');
     await this.chain.mine(FIRST_USABLE_HEIGHT);
-    const peer = (this.peer = await program.start({ group: this.#group, folder, bitcoind }));
-    const { client, id } = (this.runnel = await startRunnel(this.#group, folder, bitcoind.ofRunnel.chain));
+    const peer = (this.peer = await program.start(this.site));
+    const { client, id } = (this.runnel = await this.site.startRunnel('runnel'));
     const addresses: string[] = [];
     for (let coin = 0; coin < 3; coin++) addresses.push((await client.newaddress()).address, await peer.newAddress());
     await giveCoins(this.chain, addresses, true);
@@ -58,47 +42,14 @@ export class SpliceWorld {
       await peer.open({ nodeId: id, address: `127.0.0.1:${this.runnel.options.lightningPort}` }, amountSat, pushMsat);
     const { txid } = await this.broadcast();
     await this.mine(program.depth);
-    this.#channelId = (await client.channels()).channels[0]!.channelId;
+    this.channelId = (await client.channels()).channels[0]!.channelId;
     await this.#expectFunding(txid);
-  }
-
-  /** Ends all; with RUNNEL_KEEP_LOGS the folder with everybody's log and data stays. */
-  async stop(): Promise<void> {
-    await this.#group.stop();
-    this.#bitcoind?.stop();
-    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`logs are in ${this.folder}\n`);
-    else rmSync(this.folder, { recursive: true, force: true });
-  }
-
-  get chain(): SharedBitcoind['chain'] {
-    return this.#bitcoind!.chain;
-  }
-
-  /** Names the channel in a call of Runnel's API. */
-  get ref(): { channel: string } {
-    return { channel: this.#channelId };
-  }
-
-  channel(): Promise<RunnelChannel> {
-    return this.runnel.client.channel(this.ref);
-  }
-
-  /** Resolves when both have read the new blocks. */
-  async mine(blocks: number): Promise<void> {
-    await this.chain.mine(blocks);
-    await this.#untilRead();
   }
 
   /** Mines blocks that leave the mempool as it is. */
   async mineEmpty(blocks: number): Promise<void> {
     for (let block = 0; block < blocks; block++) await this.chain.rpc.call('generateblock', ['raw(51)', []]);
-    await this.#untilRead();
-  }
-
-  async #untilRead(): Promise<void> {
-    const blockHeight = await this.chain.height();
-    await this.peer.reach(blockHeight);
-    await eventually(async () => expect(await this.runnel.client.getinfo()).toMatchObject({ blockHeight }));
+    await this.synced();
   }
 
   /** Resolves with the only transaction in the mempool, once that is not the one which it replaces. */

@@ -6,15 +6,13 @@ import { parseScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { ldkNodeProgram, startLdkNode, type Contact } from '../../../scripts/bench/liquidity/ldk-node.ts';
 import { DEPTH } from '../../../scripts/bench/splice/splices.ts';
 import { update } from '../../../src/devnet/cluster/foreign/eclair/answers.ts';
-import type { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { CoreLightning, FEES_AS_ON_MAINNET } from './core-lightning.ts';
 import { Eclair } from './eclair.ts';
-import type { SharedBitcoind } from './foreign-bitcoind.ts';
 import { START_TIMEOUT_MS, type ForeignNode } from './foreign-node.ts';
-import { ForeignProcess } from './foreign-process.ts';
 import { hashOf } from './invoice-hash.ts';
 import { coreLightning, eclair } from './programs.ts';
+import type { Site } from './site.ts';
 
 export interface PeerChannel {
   readonly fundingOutpoint: string | null;
@@ -51,12 +49,6 @@ export interface SplicingPeer {
   restart(args?: readonly string[]): Promise<void>;
 }
 
-export interface PeerPlace {
-  readonly group: ProcessGroup;
-  readonly folder: string;
-  readonly bitcoind: SharedBitcoind;
-}
-
 export interface SplicingProgram {
   readonly name: string;
   readonly isInstalled: boolean;
@@ -73,7 +65,7 @@ export interface SplicingProgram {
    * each one: see docs/reference/compatibility.md.
    */
   readonly pausesUnderTraffic: boolean;
-  start(place: PeerPlace): Promise<SplicingPeer>;
+  start(site: Site): Promise<SplicingPeer>;
 }
 
 function commonParts(node: ForeignNode): Omit<SplicingPeer, 'pay' | 'spliceIn' | 'spliceOut' | 'restart'> {
@@ -101,10 +93,9 @@ export const splicingCoreLightning: SplicingProgram = {
   replaces: 'out',
   depth: DEPTH,
   pausesUnderTraffic: false,
-  async start({ group, folder, bitcoind }) {
-    const process = new ForeignProcess({ group, name: coreLightning.name, program: coreLightning.path!, folder });
+  async start(site) {
     // With the delays of mainnet, an HTLC would be at its deadline after one of the blocks that come in a row here.
-    const node = await CoreLightning.start({ process, chain: bitcoind.ofForeign.chain }, FEES_AS_ON_MAINNET);
+    const node = await CoreLightning.start(site.placeFor(coreLightning), FEES_AS_ON_MAINNET);
     const channelId = async () => (await node.channels())[0]!.channelId;
     const step = z.object({ psbt: z.string(), commitments_secured: z.boolean().default(false) });
     const spliceOutSlowly: Required<SplicingPeer>['spliceOutSlowly'] = async (amountSat, feeratePerKw, inPause) => {
@@ -129,7 +120,7 @@ export const splicingCoreLightning: SplicingProgram = {
           .length,
       forgetFailures: () => node.call('askrene-age', { layer: 'xpay', cutoff: Math.ceil(Date.now() / 1_000) + 1 }),
       async restart(args) {
-        await process.kill();
+        await node.process.kill();
         await node.start(args);
       },
     };
@@ -182,9 +173,8 @@ export const splicingEclair: SplicingProgram = {
   depth: 8,
   refusalInPause: /cannot process CMD_ADD_HTLC while (quiescent|splicing)/,
   pausesUnderTraffic: true,
-  async start({ group, folder, bitcoind }) {
-    const process = new ForeignProcess({ group, name: eclair.name, program: eclair.path!, folder });
-    const node = await Eclair.start({ process, chain: bitcoind.ofForeign.chain });
+  async start(site) {
+    const node = await Eclair.start(site.placeFor(eclair));
     // A command that fails answers with its reason in place of an object.
     const command = async (method: string, form: Readonly<Record<string, string>>): Promise<void> => {
       const answer = await node.call(method, { channelId: (await node.channels())[0]!.channelId, ...form });
@@ -213,7 +203,7 @@ export const splicingEclair: SplicingProgram = {
           fundingFeeBudgetSatoshis: `${MAX_FEE_SAT}`,
         }),
       async restart() {
-        await process.kill();
+        await node.process.kill();
         await node.start();
       },
     };

@@ -7,11 +7,11 @@ import { sumOf, toSatFloor } from '../../../protocols/units.ts';
 import { verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import { writeAuditFile } from '../../../src/features/audit/write-file.ts';
 import { bitcoind } from '../chain/bitcoind.ts';
+import { eventually } from './eventually.ts';
 import { untilShutdown } from './foreign-endings.ts';
 import { otherSide, replaceFolder, type RunnelChannel, type Side } from './foreign-world.ts';
 import { hashOf } from './invoice-hash.ts';
 import { balancedBooks, TIMEOUT_MS } from './liquidity.ts';
-import { eventually } from './splice-world.ts';
 import { DEPTH, FEERATE_PER_KW, TO_SELF_DELAY, type Hold, type ZeroFeeProgram } from './zero-fee-peers.ts';
 import { anchorOf, ZeroFeeWorld, type Wallet } from './zero-fee-world.ts';
 
@@ -224,7 +224,7 @@ async function withoutCoins(world: ZeroFeeWorld): Promise<void> {
   const commitment = await world.forceClose('foreign', channel);
   const outpointOf = (amountSat: bigint): string =>
     `${commitment.getId()}:${commitment.outs.findIndex(({ value }) => value === amountSat)}`;
-  const { fees } = world.bitcoind.ofRunnel;
+  const { fees } = world.site.bitcoind.ofRunnel;
   await world.whilePeerSleeps(async () => {
     fees.satPerKw = 3 * FEERATE_PER_KW;
     await held.settle();

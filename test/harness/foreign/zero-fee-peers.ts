@@ -8,12 +8,11 @@ import { startLdkNode, zeroFeeLdkProgram } from '../../../scripts/bench/liquidit
 import { payFromFaucet } from '../../../src/devnet/cluster/chain/faucet.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
 import { Eclair } from './eclair.ts';
-import { ForeignProcess } from './foreign-process.ts';
-import { startRunnel } from './foreign-world.ts';
+import { eventually } from './eventually.ts';
 import { hashOf } from './invoice-hash.ts';
 import { eclair } from './programs.ts';
-import { eventually } from './splice-world.ts';
-import { isEarlierEclair, type PeerPlace, type SplicingPeer } from './splicing-peers.ts';
+import type { Site } from './site.ts';
+import { isEarlierEclair, type SplicingPeer } from './splicing-peers.ts';
 
 /** Everybody estimates this feerate, which is enough for the full mempool. */
 export const FEERATE_PER_KW = 2_500;
@@ -53,7 +52,7 @@ export interface ZeroFeeProgram {
   readonly isInstalled: boolean;
   /** It has option_simple_close and option_dual_fund. */
   readonly hasLaterProtocols: boolean;
-  start(place: PeerPlace): Promise<ZeroFeePeer>;
+  start(site: Site): Promise<ZeroFeePeer>;
 }
 
 export async function holdAt(client: Client, amountMsat: bigint): Promise<Hold> {
@@ -127,18 +126,13 @@ export const zeroFeeEclair: ZeroFeeProgram = {
   name: 'eclair',
   isInstalled: eclair.path !== undefined && !isEarlierEclair(eclair.path),
   hasLaterProtocols: true,
-  async start({ group, folder, bitcoind: { chain, ofForeign, ofRunnel } }) {
-    const process = new ForeignProcess({
-      group,
-      name: 'eclair',
-      program: eclair.path!,
-      folder,
-      extraArgs: ECLAIR_ARGS,
-    });
+  async start(site) {
+    const { chain } = site.bitcoind;
     const [node, beyond] = await Promise.all([
-      Eclair.start({ process, chain: ofForeign.chain }),
-      startRunnel(group, folder, ofRunnel.chain, 'beyond'),
+      Eclair.start(site.placeFor(eclair, ECLAIR_ARGS)),
+      site.startRunnel('beyond'),
     ]);
+    const { process } = node;
     const contact = { nodeId: node.nodeId, address: node.address };
     const channel = async () => (await node.channels()).find(({ nodeId }) => nodeId !== beyond.id);
     const open = async (nodeId: string, amountSat: bigint, form: Readonly<Record<string, string>>): Promise<void> => {

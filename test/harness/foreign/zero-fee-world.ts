@@ -1,7 +1,4 @@
 /** Runnel has one channel with zero-fee commitments after the other with a foreign node, and the mempool is full. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Transaction } from 'bitcoinjs-lib';
 import { expect } from 'vitest';
 import { z } from 'zod';
@@ -12,15 +9,14 @@ import { waitingTransaction } from '../../../src/devnet/cluster/chain/blocks.ts'
 import { payFromFaucet } from '../../../src/devnet/cluster/chain/faucet.ts';
 import { FIRST_USABLE_HEIGHT } from '../../../src/devnet/cluster/foreign/shared-chain.ts';
 import { NodeProcess } from '../../../src/devnet/cluster/node-process.ts';
-import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
-import { compilePrograms } from '../cluster/programs.ts';
 import { Books } from '../ldk/books.ts';
-import { startSharedBitcoind, type SharedBitcoind } from './foreign-bitcoind.ts';
-import { startRunnel, type RunnelChannel, type Side } from './foreign-world.ts';
+import { eventually } from './eventually.ts';
+import type { RunnelChannel, Side } from './foreign-world.ts';
 import { fillMempool, FULL_MEMPOOL_ARGS, isFull } from './full-mempool.ts';
 import { hashOf } from './invoice-hash.ts';
 import { balancedBooks } from './liquidity.ts';
-import { eventually } from './splice-world.ts';
+import { PairWorld } from './pair-world.ts';
+import { Site } from './site.ts';
 import {
   DEPTH,
   FEERATE_PER_KW,
@@ -52,53 +48,23 @@ export interface Wallet {
 export const anchorOf = ({ outs }: Transaction): number =>
   outs.findIndex(({ script }) => hexOf(script) === hexOf(SHARED_ANCHOR_SCRIPT));
 
-export class ZeroFeeWorld {
-  runnel!: NodeProcess;
-  peer!: ZeroFeePeer;
-  bitcoind!: SharedBitcoind;
-  readonly #group = new ProcessGroup(() => {});
-  #folder = '';
+export class ZeroFeeWorld extends PairWorld<ZeroFeePeer> {
   #flags: readonly string[] = [];
   #blocks!: Books<never>;
-  #channelId = '';
-  #isPeerPaused = false;
 
   /** Only the peer has coins. */
   async start(program: ZeroFeeProgram): Promise<void> {
-    compilePrograms();
-    const [group, folder] = [this.#group, (this.#folder = mkdtempSync(join(tmpdir(), 'runnel-zero-fee-')))];
-    const bitcoind = (this.bitcoind = await startSharedBitcoind(group, folder, FULL_MEMPOOL_ARGS));
+    const { bitcoind } = (this.site = await Site.start('zero-fee', FULL_MEMPOOL_ARGS));
     bitcoind.ofRunnel.fees.satPerKw = bitcoind.ofForeign.fees.satPerKw = FEERATE_PER_KW;
     this.#blocks = new Books(this.chain.rpc, {});
     await this.chain.mine(FIRST_USABLE_HEIGHT);
     await fillMempool(this.chain.rpc);
-    this.peer = await program.start({ group, folder, bitcoind });
+    this.peer = await program.start(this.site);
     // Without UTXOs, Runnel accepts a zero-fee channel only from a peer that a setting names.
     const flags = [...RUNNEL_FLAGS, '--channel-splice-peers', this.peer.contact.nodeId];
-    this.runnel = await startRunnel(group, folder, bitcoind.ofRunnel.chain, 'runnel', flags);
+    this.runnel = await this.site.startRunnel('runnel', flags);
     this.#flags = this.runnel.options.flags ?? [];
     await this.giveCoins('foreign');
-  }
-
-  /** Ends all; with RUNNEL_KEEP_LOGS the folder with everybody's log and data stays. */
-  async stop(): Promise<void> {
-    await this.#group.stop();
-    this.bitcoind?.stop();
-    if (process.env.RUNNEL_KEEP_LOGS) process.stderr.write(`logs are in ${this.#folder}\n`);
-    else rmSync(this.#folder, { recursive: true, force: true });
-  }
-
-  get chain(): SharedBitcoind['chain'] {
-    return this.bitcoind.chain;
-  }
-
-  /** Names the newest channel in a call of Runnel's API. */
-  get ref(): { channel: string } {
-    return { channel: this.#channelId };
-  }
-
-  channel(): Promise<RunnelChannel> {
-    return this.runnel.client.channel(this.ref);
   }
 
   async giveCoins(side: Side): Promise<void> {
@@ -115,33 +81,23 @@ export class ZeroFeeWorld {
   /** Starts Runnel again, with these flags besides those of its first start. */
   async restartRunnel(flags: readonly string[] = []): Promise<void> {
     await this.runnel.stop();
-    this.runnel = await NodeProcess.start(this.#group, { ...this.runnel.options, flags: [...this.#flags, ...flags] });
+    this.runnel = await NodeProcess.start(this.site.group, {
+      ...this.runnel.options,
+      flags: [...this.#flags, ...flags],
+    });
   }
 
   /** The peer does nothing while `act` runs. That is much faster than to start it again. */
   async whilePeerSleeps<T>(act: () => Promise<T>): Promise<T> {
     const group = -this.peer.pid()!;
     process.kill(group, 'SIGSTOP');
-    this.#isPeerPaused = true;
+    this.isPeerPaused = true;
     try {
       return await act();
     } finally {
-      this.#isPeerPaused = false;
+      this.isPeerPaused = false;
       process.kill(group, 'SIGCONT');
     }
-  }
-
-  async mine(blocks: number): Promise<void> {
-    await this.chain.mine(blocks);
-    await this.synced();
-  }
-
-  /** Resolves when all that run have read the chain. */
-  async synced(): Promise<void> {
-    const blockHeight = await this.chain.height();
-    if (!this.#isPeerPaused) await this.peer.reach(blockHeight);
-    if (this.runnel.state !== 'up') return;
-    await eventually(async () => expect(await this.runnel.client.getinfo()).toMatchObject({ blockHeight }));
   }
 
   /** bitcoind has an index, so it also finds those in blocks. */
@@ -170,7 +126,7 @@ export class ZeroFeeWorld {
       const channel = (await client.channels()).channels.find(({ state }) => state === 'confirming');
       const [txid] = channel?.fundingOutpoint?.split(':') ?? [];
       expect(await this.chain.mempool()).toContain(txid);
-      this.#channelId = channel!.channelId;
+      this.channelId = channel!.channelId;
       return txid!;
     });
     await this.lock(txid);

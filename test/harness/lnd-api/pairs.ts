@@ -1,6 +1,5 @@
 /** Starts the two nodes on which the differential test runs its script: both lnd, or both Runnel. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { State, WalletState } from 'lightning/generated/stateservice_pb.js';
@@ -8,11 +7,11 @@ import { certificatePath, lndFolder, macaroonPath } from '../../../src/adapters/
 import { payFromFaucet } from '../../../src/devnet/cluster/chain/faucet.ts';
 import { lndArguments } from '../../../src/devnet/cluster/foreign/lnd/launch.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
-import { ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
 import { startMesh } from '../../../src/devnet/testing/testing.ts';
-import { startSharedBitcoind, USUAL_SAT_PER_KW } from '../foreign/foreign-bitcoind.ts';
+import { USUAL_SAT_PER_KW } from '../foreign/foreign-bitcoind.ts';
 import { ForeignProcess } from '../foreign/foreign-process.ts';
+import { Site } from '../foreign/site.ts';
 import { LndClient } from './client.ts';
 
 export interface Pair {
@@ -45,9 +44,9 @@ export async function startRunnelPair(): Promise<Pair> {
 
 /** The nodes have TLS and macaroons, as lnd does by default. */
 export async function startLndPair(program: string): Promise<Pair> {
-  const folder = mkdtempSync(join(tmpdir(), 'runnel-lnd-'));
-  const group = new ProcessGroup(() => {});
-  const { chain, ofForeign, stop: stopRelays } = await startSharedBitcoind(group, folder);
+  const site = await Site.start('lnd');
+  const { group, folder } = site;
+  const { chain, ofForeign } = site.bitcoind;
   await chain.mine(450);
   async function startLnd(alias: string) {
     const [port = 0, rpcPort = 0, restPort = 0] = await freePorts(3);
@@ -87,10 +86,6 @@ export async function startLndPair(program: string): Promise<Pair> {
     mine: (blocks) => chain.mine(blocks),
     wait: (durationMs) => new Promise((resolve) => setTimeout(resolve, durationMs)),
     restartBob: bob.restart,
-    async stop() {
-      await group.stop();
-      stopRelays();
-      rmSync(folder, { recursive: true, force: true });
-    },
+    stop: () => site.stop(),
   };
 }
