@@ -3,16 +3,12 @@ import type { Plugin } from 'esbuild';
 
 export const BITCORE_BUILTINS = resolve('src/adapters/bitcore/builtins.browser.ts');
 
-/** The bundled files of bitcore-lib call only these, and `sortBy` to build a multisig script, which Runnel never does. */
-const LODASH_FUNCTIONS = ['each', 'extend', 'isFunction', 'isNumber', 'isObject', 'isString', 'isUndefined'];
-
 /** The keys are what bitcore-lib and its users import, and the values what they get in a bundle. */
 const MODULES: Partial<Record<string, string>> = {
   'bitcore-lib': `module.exports = {
     Script: require('bitcore-lib/lib/script'),
     crypto: { BN: require('bitcore-lib/lib/crypto/bn'), Signature: require('bitcore-lib/lib/crypto/signature') },
   };`,
-  lodash: LODASH_FUNCTIONS.map((name) => `exports.${name} = require('lodash/${name}');`).join(''),
   assert: `module.exports = (isTrue, message) => { if (!isTrue) throw new Error(message); };`,
   crypto: `export { createHash } from ${JSON.stringify(BITCORE_BUILTINS)};`,
 };
@@ -26,7 +22,7 @@ export const bitcoreInterpreter: Plugin = {
   name: 'bitcore-interpreter',
   setup(bundler) {
     const namespace = 'bitcore';
-    for (const filter of [/^(bitcore-lib|assert|crypto|lodash)$/, UNUSED]) {
+    for (const filter of [/^(bitcore-lib|assert|crypto)$/, UNUSED]) {
       bundler.onResolve({ filter }, ({ path, importer }) =>
         path === 'bitcore-lib' || /node_modules.bitcore-lib.lib/.test(importer) ? { path, namespace } : undefined,
       );

@@ -7,7 +7,6 @@ import { packageVersion } from '../../src/adapters/process/version.ts';
 import { API_METHODS, apiMethodsModule } from './api-methods.ts';
 import { BITCORE_BUILTINS, bitcoreInterpreter } from './bitcore-interpreter.ts';
 import { inlineWasm } from './inline-wasm.ts';
-import { isContract, withoutHelp } from './without-help.ts';
 import { withZodNamespace } from './zod-namespace.ts';
 
 export interface BrowserBundle {
@@ -38,13 +37,13 @@ const apiMethods: Plugin = {
   },
 };
 
-const usedCode: Plugin = {
-  name: 'used-code',
+const zodNamespace: Plugin = {
+  name: 'zod-namespace',
   setup(bundler) {
-    bundler.onLoad({ filter: /\.ts$/, namespace: 'file' }, async ({ path }) => {
-      const source = withZodNamespace(readFileSync(path, 'utf8'));
-      return { contents: isContract(path) ? await withoutHelp(source) : source, loader: 'ts' };
-    });
+    bundler.onLoad({ filter: /\.ts$/, namespace: 'file' }, ({ path }) => ({
+      contents: withZodNamespace(readFileSync(path, 'utf8')),
+      loader: 'ts',
+    }));
   },
 };
 
@@ -66,7 +65,7 @@ export async function browserBundle(entry: string, globalName?: string): Promise
     external: ['node:*'],
     inject: [BITCORE_BUILTINS],
     define: { RUNNEL_VERSION: JSON.stringify(packageVersion()), 'import.meta.url': 'location.href' },
-    plugins: [browserVariants, apiMethods, inlineWasm, usedCode, bitcoreInterpreter],
+    plugins: [browserVariants, apiMethods, inlineWasm, zodNamespace, bitcoreInterpreter],
     metafile: true,
     logLevel: 'warning',
   });

@@ -1,3 +1,4 @@
+// @module-tag long
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,14 +20,14 @@ async function playground(name: string, ...flags: string[]): Promise<{ status: n
 }
 
 describe('runnel playground', () => {
-  it('writes one file of at most 2 MB gzipped, with its policy and licences', async () => {
+  it('writes one file of at most 3 MiB gzipped, with its policy and licences', async () => {
     const path = join(folder, 'class #1.html');
     const url = pathToFileURL(path).href;
     expect(await playground('class #1.html')).toEqual({ status: 0, text: expect.stringContaining(url) });
     expect(JSON.parse((await playground('class #1.html', '--json')).text)).toEqual({ path, url });
     expect(readdirSync(folder)).toEqual(['class #1.html']);
     const page = readFileSync(path, 'utf8');
-    expect(gzipSync(page).length).toBeLessThan(2_000_000);
+    expect(gzipSync(page).length).toBeLessThan(3 * 2 ** 20);
     expect(page.slice(0, 500)).toContain(`content="default-src 'none';`);
     expect(page.match(/(?<=^== )\S+/gm)).toEqual(
       expect.arrayContaining(['Runnel', '@sqlite.org/sqlite-wasm', 'bitcore-lib', 'preact', 'tiny-secp256k1']),
