@@ -7,15 +7,15 @@ import { browserBundle } from './bundling/browser-bundle.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
 import { licences } from './bundling/licences.ts';
 
-const [chartFolder = 'dist/dashboard/charts'] = process.argv.slice(2);
+const CHARTS = 'dist/dashboard/charts';
 
 const [page, worker] = await Promise.all([
   browserBundle('src/web/playground/main.tsx'),
   browserBundle('src/web/playground/worker.ts'),
 ]);
 const script = inlineScript(page.script);
-const charts = readdirSync(chartFolder).map((file) =>
-  dataElement(`chart-${basename(file, '.json')}`, readFileSync(join(chartFolder, file), 'utf8')),
+const charts = readdirSync(CHARTS).map((file) =>
+  dataElement(`chart-${basename(file, '.json')}`, readFileSync(join(CHARTS, file), 'utf8')),
 );
 const inputs = Object.keys({ ...page.metafile.inputs, ...worker.metafile.inputs });
 const notices = `== Runnel\n\n${readFileSync('LICENSE', 'utf8')}\n${licences(inputs)}`;

@@ -4,12 +4,13 @@
  * Arguments go to tsc.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from './commands.mjs';
+import { prepare } from './prepare.mjs';
 
-const ROOT = join(import.meta.dirname, '../..');
-const TSC = join(ROOT, 'node_modules/typescript/bin/tsc');
-const CACHE = join(ROOT, 'node_modules/.cache/typecheck');
+const TSC = join(root, 'node_modules/typescript/bin/tsc');
+const CACHE = join(root, 'node_modules/.cache/typecheck');
 
 /**
  * These tests are checked with the source. That makes the parts equally large, and only one of them loads the types of
@@ -30,7 +31,7 @@ const GO_RUNTIME = { GOGC: '400', GOMEMLIMIT: '2250MiB' };
  */
 function writePart(name, files) {
   const path = join(CACHE, `${name}.json`);
-  const project = { extends: join(ROOT, 'tsconfig.json'), files: files.map((file) => join(ROOT, file)), include: [] };
+  const project = { extends: join(root, 'tsconfig.json'), files: files.map((file) => join(root, file)), include: [] };
   writeFileSync(path, JSON.stringify(project));
   return path;
 }
@@ -47,20 +48,17 @@ function check(name, project) {
   // Each further checker would infer the types of the charts and the API again.
   const options = ['--checkers', '1', '--incremental', '--tsBuildInfoFile', resultsOf(name)];
   const { status } = spawnSync(process.execPath, [TSC, '-p', project, ...options, ...process.argv.slice(2)], {
-    cwd: ROOT,
+    cwd: root,
     env: { ...GO_RUNTIME, ...process.env },
     stdio: 'inherit',
   });
   if (status !== 0) process.exit(status ?? 1);
 }
 
-if (!existsSync(join(ROOT, 'test/extras/node_modules'))) {
-  console.error('The type check needs the packages of test/extras. Run: npm ci --ignore-scripts --prefix test/extras');
-  process.exit(1);
-}
+await prepare(['lnd', 'extras']);
 
 /** @type {{ files: string[] }} */
-const { files } = JSON.parse(execFileSync(process.execPath, [TSC, '--showConfig'], { cwd: ROOT, encoding: 'utf8' }));
+const { files } = JSON.parse(execFileSync(process.execPath, [TSC, '--showConfig'], { cwd: root, encoding: 'utf8' }));
 const source = files.filter((file) => WITH_SOURCE.test(file));
 const tests = files.filter((file) => !WITH_SOURCE.test(file));
 // Both parts must have the same global declarations, or tsc reuses nothing from the first part.

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Option } from 'commander';
 import { userPath } from '../../adapters/files/paths.ts';
+import { buildOnFirstUse } from '../../adapters/process/first-use.ts';
 import { harmless, json } from '../../common/text.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import type { LocalVerb } from './local-verbs.ts';
@@ -33,6 +34,7 @@ export const playgroundVerb: LocalVerb = {
       throw new UsageError(`--out: expected a file that ends in .html, got "${harmless(named)}"`, example);
     const path = resolve(userPath(named));
     const { built } = await import('../../web/single-file.ts');
+    await buildOnFirstUse('playground');
     writePage(path, built('playground/runnel.html'));
     const url = pathToFileURL(path).href;
     const words = `The playground is in ${harmless(named)}. Open it in a browser:\n${url}`;

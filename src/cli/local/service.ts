@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Option } from 'commander';
+import { buildOnFirstUse } from '../../adapters/process/first-use.ts';
 import { shellWord } from '../../adapters/process/shell.ts';
 import { json } from '../../common/text.ts';
 import { dataDirectory } from '../../daemon/config/data-directory.ts';
@@ -122,6 +123,8 @@ export const serviceVerb: LocalVerb = {
     const isNew = !isUsers && !existsSync(named) && named === dataDirectory(undefined, {});
     const dataDir = isNew ? OWN_FOLDER : named;
     const daemon = programPath('runneld');
+    // The service may not write to a checkout, so it could not build these itself.
+    await buildOnFirstUse('charts');
     const service = { node: process.execPath, daemon, dataDir, user: isUsers ? undefined : ownerOf(dataDir) };
     const unit = systemdUnit(service);
     if (options.install !== true) {

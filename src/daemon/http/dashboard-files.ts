@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { fastifyStatic } from '@fastify/static';
 import type { FastifyInstance } from 'fastify';
+import { buildOnFirstUse } from '../../adapters/process/first-use.ts';
 import { ApiError } from '../../api/errors.ts';
 
 /** Says whether the dashboard shows one node, a tower without a node, or a whole cluster. */
@@ -40,8 +41,9 @@ const HEADERS = {
  */
 export async function addDashboard(
   app: FastifyInstance,
-  { kind, version, folder = builtFolder() }: DashboardOptions,
+  { kind, version, folder: given }: DashboardOptions,
 ): Promise<void> {
+  const folder = given ?? builtFolder();
   await app.register(async (scope) => {
     scope.addHook('onRoute', (route) => {
       route.config = { ...route.config, public: true };
@@ -60,6 +62,7 @@ export async function addDashboard(
       });
       return;
     }
+    if (given === undefined) buildChartsOnFirstVisit(scope);
     // The name of an asset contains a hash of its content, so it may be cached for good. Other files may change with
     // the next build.
     const forEver = { maxAge: '365d', immutable: true };
@@ -71,6 +74,17 @@ export async function addDashboard(
     });
     await scope.register(fastifyStatic, { root: join(folder, 'charts'), prefix: '/charts/', decorateReply: false });
     scope.get('/', (_, reply) => reply.sendFile('index.html', folder, { maxAge: 0, immutable: false }));
+  });
+}
+
+/** The build starts when the page is opened, so it is usually done before the user asks for a chart. */
+function buildChartsOnFirstVisit(scope: FastifyInstance): void {
+  let building: Promise<void> | undefined;
+  scope.addHook('onRequest', async ({ url }) => {
+    const isChart = url.startsWith('/charts/');
+    // A failed build has printed its cause. It is not repeated, since these routes need no token.
+    if (isChart || url === '/') building ??= buildOnFirstUse('charts').catch(() => {});
+    if (isChart) await building;
   });
 }
 

@@ -6,6 +6,7 @@ import { fastifyStatic } from '@fastify/static';
 import type { FastifyInstance } from 'fastify';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { openPage } from '../../adapters/process/browser.ts';
+import { buildOnFirstUse } from '../../adapters/process/first-use.ts';
 import { hasDesktop } from '../cluster/dashboard.ts';
 import { assertPortFree, freePorts } from '../cluster/ports.ts';
 
@@ -39,6 +40,7 @@ const PAGE_HEADERS = {
 
 /** Serves the built pages, with this one at `/`, and the drawings of the statecharts. */
 export async function servePages(app: FastifyInstance, first: `${string}.html`): Promise<void> {
+  await buildOnFirstUse('demo');
   await app.register(async (scope) => {
     scope.addHook('onRequest', async (_, reply) => void reply.headers(PAGE_HEADERS));
     await scope.register(fastifyStatic, { root: builtFolder('demo', first), index: first });

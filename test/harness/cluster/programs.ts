@@ -13,9 +13,9 @@ export const repo = resolve(import.meta.dirname, '../../..');
 /** Where the tests run on a later Node.js, this is the oldest one that Runnel supports. */
 export const oldestNode = process.env.RUNNEL_OLDEST_NODE ?? process.execPath;
 
-/** Compiles what has changed since the last time, as `scripts/cluster` does. */
+/** Builds what `scripts/cluster` builds, unless it is up to date. */
 export function compilePrograms(): void {
-  execFileSync('bash', ['-c', 'source scripts/setup.sh; build'], { cwd: repo, stdio: 'inherit' });
+  execFileSync(process.execPath, ['scripts/setup/main.mjs', 'cluster'], { cwd: repo, stdio: 'inherit' });
 }
 
 export function isAlive(pid: number): boolean {

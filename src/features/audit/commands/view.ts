@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Argument, Option } from 'commander';
 import { openInBrowser } from '../../../adapters/process/browser.ts';
+import { buildOnFirstUse } from '../../../adapters/process/first-use.ts';
 import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
 import { writeNamedFile } from '../../../cli/files.ts';
 import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
@@ -99,5 +100,6 @@ async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile
 
 async function pageOf(files: PageContent['files'], summary: string): Promise<string> {
   const { viewerPage } = await import('../../../web/viewer/page.ts');
+  await buildOnFirstUse('viewer');
   return viewerPage({ files, summary });
 }
