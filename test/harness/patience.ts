@@ -1,7 +1,5 @@
 import { vi } from 'vitest';
-
-/** A test waits so long for something that happens in real time. Only a test that is going to fail uses it up. */
-export const PATIENCE_MS = 60_000;
+import { PATIENCE_MS } from './time-limits.ts';
 
 const INTERVAL_MS = 10;
 

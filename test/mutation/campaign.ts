@@ -1,5 +1,5 @@
 /**
- * Finds out which mutants the short tests kill. A whole run for each mutant would take days, so:
+ * Finds out which mutants the tests kill. A whole run for each mutant would take days, so:
  * 1. one run without mutants shows which test files reach each of them;
  * 2. each mutant meets its most specific files alone, for a few seconds;
  * 3. all that are left meet every file together, and a failure is narrowed down by halving;

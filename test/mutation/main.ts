@@ -1,9 +1,10 @@
 /** The program behind scripts/mutate. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { table } from '../../src/common/text.ts';
+import { testFiles, type Tier } from '../tiers.ts';
 import { Campaign, type Result } from './campaign.ts';
 import { areas, drawn, mutantsOf, mutantText } from './mutants.ts';
 import { Sandbox } from './sandbox.ts';
@@ -13,9 +14,17 @@ const PROGRESS_MS = 20_000;
 const text = { type: 'string' } as const;
 const { values, positionals: paths } = parseArgs({
   allowPositionals: true,
-  options: { seed: text, count: text, jobs: text, out: text, again: text, tests: { ...text, multiple: true } },
+  options: {
+    seed: text,
+    count: text,
+    jobs: text,
+    out: text,
+    again: text,
+    tier: text,
+    tests: { ...text, multiple: true },
+  },
 });
-const { seed = '1', count = '150', jobs = '2', out, again, tests = [] } = values;
+const { seed = '1', count = '150', jobs = '2', out, again, tier, tests = [] } = values;
 
 function refuse(message: string): never {
   console.error(`${message}. See ./scripts/mutate --help`);
@@ -24,22 +33,22 @@ function refuse(message: string): never {
 
 if (!/^[1-9][0-9]*$/.test(count) || !/^[1-9][0-9]*$/.test(jobs))
   refuse('--count and --jobs take a whole number from 1 on');
+if (tier !== undefined && tier !== 'quick' && tier !== 'ci') refuse(`--tier takes quick or ci, got ${tier}`);
+const tiers: Tier[] = tier === undefined ? ['quick', 'ci'] : [tier];
+/** A test that runs built programs would need a new build for each mutant. */
+const files = testFiles
+  .filter(({ hasProcesses, text }) => !hasProcesses && !text.includes('compilePrograms'))
+  .filter((file) => file.tiers.some((each) => tiers.includes(each)))
+  .map(({ path }) => path)
+  .filter((path) => tests.length === 0 || tests.some((prefix) => path.startsWith(prefix)));
 for (const path of paths) if (!existsSync(path)) refuse(`${path} is no file or folder in ${process.cwd()}`);
 // Without a test, every mutant that compiles would count as a survivor.
 for (const prefix of tests)
-  if (!shortTests().some((path) => path.startsWith(prefix)))
-    refuse(`--tests: no short test has a path that begins with ${prefix}; expected one such as test/unit/bitcoin`);
+  if (!files.some((path) => path.startsWith(prefix)))
+    refuse(
+      `--tests: no test of these tiers has a path that begins with ${prefix}; expected one such as test/unit/bitcoin`,
+    );
 const fromCaller = (path: string): string => resolve(process.env.RUNNEL_CALLER ?? '.', path);
-
-/** Lists the files that `./scripts/test` runs without arguments. */
-function shortTests(): string[] {
-  const all = readdirSync('test', { recursive: true, encoding: 'utf8' }).map((path) => `test/${path}`);
-  return all
-    .filter((path) => path.endsWith('.test.ts') && !/^test\/(e2e|extras|interop)\//.test(path))
-    .filter((path) => tests.length === 0 || tests.some((prefix) => path.startsWith(prefix)))
-    .filter((path) => !/^\/\/ @module-tag long$/m.test(readFileSync(path, 'utf8')))
-    .sort();
-}
 
 /** A survivor is found again by the text of its line, since the lines around it may have changed. */
 function mutants(): Result[] {
@@ -73,11 +82,11 @@ const folder = out === undefined ? mkdtempSync(join(tmpdir(), 'runnel-mutants-')
 mkdirSync(folder, { recursive: true });
 console.error(`After an interruption, --out ${folder} goes on.`);
 const copies = Array.from({ length: Number(jobs) }, (_, index) => join(folder, `checkout-${index + 1}`));
-const fresh = () => ({ mutants: mutants(), files: shortTests().map((file) => ({ file })) });
+const fresh = () => ({ mutants: mutants(), files: files.map((file) => ({ file })) });
 const campaign = new Campaign(
   join(folder, 'results.json'),
   fresh,
-  copies.map((copy) => new Sandbox(copy)),
+  copies.map((copy) => new Sandbox(copy, tiers)),
   tell,
 );
 await campaign.run();

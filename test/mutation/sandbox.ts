@@ -2,6 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { Tier } from '../tiers.ts';
 import { mutated, type Mutant } from './mutants.ts';
 
 /** What a test file has done. It lacks `seconds` if it never ended. */
@@ -16,10 +17,12 @@ type Edit = Pick<Mutant, 'file' | 'start' | 'end' | 'replacement'>;
 
 export class Sandbox {
   readonly #folder: string;
+  readonly #tiers: readonly Tier[];
 
   /** A folder that exists is used again, with the code that it had then. */
-  constructor(folder: string) {
+  constructor(folder: string, tiers: readonly Tier[]) {
     this.#folder = folder;
+    this.#tiers = tiers;
     if (existsSync(folder)) {
       this.#git('restore', '.');
       return;
@@ -47,7 +50,8 @@ export class Sandbox {
   async test(files: readonly string[], edits: readonly Edit[], maxSeconds: number): Promise<FileResult[]> {
     const events = join(this.#folder, 'events.jsonl');
     writeFileSync(events, '');
-    const options = ['--root', '.', '--config', 'test/mutation/vitest.config.ts', '--tags-filter', '!long'];
+    const projects = this.#tiers.map((tier) => `--project=${tier}:*`);
+    const options = ['--root', '.', '--config', 'test/mutation/vitest.config.ts', ...projects];
     const { status, output } = await this.#run(edits, ['vitest', 'run', ...options, ...files], maxSeconds);
     const results = new Map<string, FileResult>();
     for (const line of readFileSync(events, 'utf8').split('\n').slice(0, -1)) {

@@ -2,7 +2,7 @@
 import { appendFileSync } from 'node:fs';
 import { mergeConfig } from 'vitest/config';
 import { BaseSequencer, type Reporter, type TestSpecification } from 'vitest/node';
-import config from '../../vitest.config.ts';
+import configFor from '../../vitest.config.ts';
 
 const files = process.argv.filter((argument) => argument.endsWith('.test.ts'));
 const placeOf = ({ moduleId }: TestSpecification): number => files.findIndex((file) => moduleId.endsWith(`/${file}`));
@@ -26,6 +26,7 @@ const reporter: Reporter = {
   },
 };
 
+const config = configFor({ command: 'serve', mode: 'test' });
 const projects = config.test!.projects as { test: { setupFiles: string[] } }[];
 for (const { test } of projects) test.setupFiles = [...test.setupFiles, 'test/mutation/probe.ts'];
 
