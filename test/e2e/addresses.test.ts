@@ -23,7 +23,7 @@ function runnel({ options }: NodeProcess, ...args: readonly string[]): Promise<s
 }
 
 describe('Lightning addresses', () => {
-  it('are paid by BIP 353 and by LNURL-pay, and the payer proves it', { timeout: 300_000 }, async () => {
+  it('are paid by BIP 353 and by LNURL-pay, and the payer proves it', async () => {
     const { root, shop, chain } = shopZones();
     const records = [
       ...chain,

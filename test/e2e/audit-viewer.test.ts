@@ -1,5 +1,4 @@
 /** An auditor who has only files and a browser. The pages are opened from disk, and may load nothing. */
-// @module-tag slowest
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -56,7 +55,7 @@ describeInBrowser('the viewer of audit files', () => {
       stdout: `${AGREE}\nThe report is in ${alice}.html\n`,
     });
     browser = await startBrowser();
-  }, 120_000);
+  });
   afterEach(async () => {
     const { offences } = visitor;
     await visitor.leave();
@@ -67,7 +66,7 @@ describeInBrowser('the viewer of audit files', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('tells the verdict, the end and each step of a file, and compares the peer’s', { timeout: 120_000 }, async () => {
+  it('tells the verdict, the end and each step of a file, and compares the peer’s', async () => {
     await open('viewer.html');
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await choose('Choose files', alice);
@@ -98,7 +97,7 @@ describeInBrowser('the viewer of audit files', () => {
     await visitor.sees(/^40\s000 sat in 1 HTLC$/);
   });
 
-  it('shows counts, HTLCs and both ends for the files of a released version', { timeout: 120_000 }, async () => {
+  it('shows counts, HTLCs and both ends for the files of a released version', async () => {
     const names = ['./alice-106.audit', './bob-106.audit'];
     execFileSync('tar', ['xzf', join(import.meta.dirname, '../released/ecc8e56.tar.gz'), '-C', folder, ...names]);
     await open('viewer.html');
@@ -122,7 +121,7 @@ describeInBrowser('the viewer of audit files', () => {
     await visitor.seesHeading('alice-106.audit after its entry 23');
   });
 
-  it('shows the line of fundings with the contributions, and leads to each splice', { timeout: 120_000 }, async () => {
+  it('shows the line of fundings with the contributions, and leads to each splice', async () => {
     const channel = await SplicedChannel.splicedThrice();
     const paths = channel.mesh.nodes.map((node) => saved(`${node.name}-spliced.audit`, channel.linesOf(node)));
     channel.mesh.end();
@@ -146,7 +145,7 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth')).toBe(0);
   });
 
-  it('refuses altered copies, and accepts or names harmless ones', { timeout: 240_000 }, async () => {
+  it('refuses altered copies, and accepts or names harmless ones', async () => {
     const text = `${lines.join('\n')}\n`;
     const at = lines.findIndex((line) => line.includes('"type":"addHtlc"'));
     const flipped = (field: string): string =>
@@ -187,29 +186,25 @@ describeInBrowser('the viewer of audit files', () => {
     await visitor.seesHeading(/This is a mix-up/);
   });
 
-  it(
-    'is a report with the files inside, for a phone, for paper and without scripts',
-    { timeout: 120_000 },
-    async () => {
-      await open('alice.audit.html', { width: 390, height: 844, theme: 'dark' });
-      await visitor.seesHeading(AGREE);
-      await visitor.seesHeading('Why it closed');
-      const overflow = () => visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth');
-      expect([await visitor.accessibilityProblems(), await overflow()]).toEqual([[], 0]);
+  it('is a report with the files inside, for a phone, for paper and without scripts', async () => {
+    await open('alice.audit.html', { width: 390, height: 844, theme: 'dark' });
+    await visitor.seesHeading(AGREE);
+    await visitor.seesHeading('Why it closed');
+    const overflow = () => visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth');
+    expect([await visitor.accessibilityProblems(), await overflow()]).toEqual([[], 0]);
 
-      await visitor.page.setViewportSize({ width: 718, height: 1_047 });
-      await visitor.page.emulateMedia({ media: 'print' });
-      await visitor.seesHeading('What the file does not prove');
-      expect([await visitor.find('slider', /journal/).isVisible(), await overflow()]).toEqual([false, 0]);
+    await visitor.page.setViewportSize({ width: 718, height: 1_047 });
+    await visitor.page.emulateMedia({ media: 'print' });
+    await visitor.seesHeading('What the file does not prove');
+    expect([await visitor.find('slider', /journal/).isVisible(), await overflow()]).toEqual([false, 0]);
 
-      const preview = await (await browser.newContext({ javaScriptEnabled: false })).newPage();
-      await preview.goto(visitor.page.url());
-      expect(await preview.locator('pre').textContent()).toContain(`${HOSTILE}.audit`);
-      await preview.context().close();
-    },
-  );
+    const preview = await (await browser.newContext({ javaScriptEnabled: false })).newPage();
+    await preview.goto(visitor.page.url());
+    expect(await preview.locator('pre').textContent()).toContain(`${HOSTILE}.audit`);
+    await preview.context().close();
+  });
 
-  it('follows a payment through the files of several channels', { timeout: 120_000 }, async () => {
+  it('follows a payment through the files of several channels', async () => {
     const mesh = await lineOfThree('viewer');
     const hash = hexOf(await mesh.outcome(mesh.pay(mesh.named('alice'), mesh.named('carol'), 25_000_000n)));
     await rest(mesh);
@@ -246,7 +241,7 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await visitor.find('button', 'Print').isVisible()).toBe(false);
   });
 
-  it('comes with SCXML in which an XML parser finds the whole chart', { timeout: 60_000 }, async () => {
+  it('comes with SCXML in which an XML parser finds the whole chart', async () => {
     const { stdout } = await runnel('statechart', 'channel', '--format', 'scxml');
     const { states, transitions } = await chartOf('channel');
     await open('viewer.html');
@@ -258,7 +253,7 @@ describeInBrowser('the viewer of audit files', () => {
     );
   });
 
-  it('is opened by `runnel audit view`', { timeout: 60_000 }, async () => {
+  it('is opened by `runnel audit view`', async () => {
     const { status, stdout } = await run(['audit', 'view', alice], { environment: { BROWSER: 'true' } });
     visitor = await Visitor.open(browser, pathToFileURL(stdout.trim()).href);
     await visitor.seesHeading(CORRECT);

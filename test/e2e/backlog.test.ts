@@ -101,7 +101,7 @@ describe.each(Object.entries(networks))('a node on %s', (_name, createNetwork) =
   it.each([
     [1, 20_000],
     [4, 5_000],
-  ])('holds few events of %d peers that send %d messages each', { timeout: 90_000 }, async (numPeers, count) => {
+  ])('holds few events of %d peers that send %d messages each', async (numPeers, count) => {
     const { node, events, connect } = await start(createNetwork());
     const peers = await connect(numPeers);
     for (const peer of peers) {

@@ -59,7 +59,7 @@ describeInBrowser('the chart as a story', () => {
     const files = [{ name: 'alice.audit', bytes: new TextEncoder().encode(alice!.exported) }];
     writeFileSync(path, viewerPage({ files, summary: '' }));
     browser = await startBrowser();
-  }, 120_000);
+  });
   afterEach(async () => {
     const { offences } = visitor;
     await visitor.leave();
@@ -70,7 +70,7 @@ describeInBrowser('the chart as a story', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('lights the transition, tells it, explains its words, and goes on by keys', { timeout: 120_000 }, async () => {
+  it('lights the transition, tells it, explains its words, and goes on by keys', async () => {
     await open({ width: 1_440, height: 900 });
     const { page } = visitor;
     await goTo(signing);
@@ -133,7 +133,7 @@ describeInBrowser('the chart as a story', () => {
     await seesEntry(moments.length - 1);
   });
 
-  it('lights the transitions of a sentence, and the sentence of a transition', { timeout: 120_000 }, async () => {
+  it('lights the transitions of a sentence, and the sentence of a transition', async () => {
     await open({ width: 1_280, height: 800 });
     const { page } = visitor;
     const chosen = () => page.locator('.channel-summary [aria-pressed="true"]').allTextContents();
@@ -176,7 +176,7 @@ describeInBrowser('the chart as a story', () => {
     await visitor.find('tooltip', /opening timed out/).waitFor();
   });
 
-  it('keeps each state in its place at 1280 × 800, in letters of 12 pixels', { timeout: 120_000 }, async () => {
+  it('keeps each state in its place at 1280 × 800, in letters of 12 pixels', async () => {
     await open({ width: 1_280, height: 800 });
     await chart().waitFor();
     const places = await visitor.page.evaluate(PLACES);
@@ -193,7 +193,7 @@ describeInBrowser('the chart as a story', () => {
     }
   });
 
-  it('lists the steps on a phone, and draws the chart on request', { timeout: 120_000 }, async () => {
+  it('lists the steps on a phone, and draws the chart on request', async () => {
     await open({ width: 390, height: 844 });
     const steps = visitor.find('list', 'Steps of the channel');
     await steps.waitFor();

@@ -27,7 +27,7 @@ describeInBrowser('shops for people', () => {
     compilePrograms();
     folder = mkdtempSync(join(tmpdir(), 'runnel-checkout-'));
     browser = await startBrowser();
-  }, 600_000);
+  });
   afterAll(async () => {
     await browser?.close();
     rmSync(folder, { recursive: true, force: true });
@@ -39,7 +39,7 @@ describeInBrowser('shops for people', () => {
     return running;
   }
 
-  it('the demo pays in each of its three ways at the press of a button', { timeout: 300_000 }, async () => {
+  it('the demo pays in each of its three ways at the press of a button', async () => {
     const demo = run('programs/runnel.js', ['demo', 'checkout', '--no-open']);
     const visitor = await Visitor.open(browser, await demo.says(/browser: +(\S+)/), { width: 1_040, height: 802 });
     const phone = visitor.page.frameLocator('iframe');
@@ -62,7 +62,7 @@ describeInBrowser('shops for people', () => {
   });
 
   const payer = lnd.path === undefined ? 'Runnel' : 'lnd';
-  it(`the example delivers what ${payer} paid, although shop and node were killed`, { timeout: 600_000 }, async () => {
+  it(`the example delivers what ${payer} paid, although shop and node were killed`, async () => {
     const mesh = await startMesh({
       processes: true,
       nodes: ['shop', payer === 'lnd' ? { name: 'customer', implementation: 'lnd' } : 'customer'],

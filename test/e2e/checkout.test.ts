@@ -13,7 +13,6 @@ import { describeWithNginx, nginxFor } from '../harness/paywall/nginx.ts';
 import { scanPng } from '../harness/qr.ts';
 
 const HOSTILE = `"></main></script></title><img src=x onerror=alert(1)>'`;
-const SLOW = { timeout: 120_000 };
 
 describeInBrowser('a person who pays', () => {
   let mesh: TestMesh;
@@ -22,7 +21,7 @@ describeInBrowser('a person who pays', () => {
     compilePrograms();
     mesh = await startMesh({ channels: [['buyer', 'shop']], rates: { sources: ['fixed:100000usd'] } });
     browser = await startBrowser();
-  }, 600_000);
+  });
   afterAll(() => Promise.all([browser?.close(), mesh?.stop()]));
 
   async function openShop({ name = 'Corner Coffee', behindProxy = false } = {}) {
@@ -59,7 +58,7 @@ describeInBrowser('a person who pays', () => {
     return (await listenFor(server)).replace('127.0.0.1', 'localhost');
   }
 
-  it.each(['light', 'dark'] as const)('reads an order on a phone in %s, with all text as text', SLOW, async (theme) => {
+  it.each(['light', 'dark'] as const)('reads an order on a phone in %s, with all text as text', async (theme) => {
     const { orders, origin } = await openShop({ name: HOSTILE });
     const { url, invoice } = await orders.order({ price: '2.50usd', description: HOSTILE, cancelUrl: '/thanks' });
     const visitor = await visit(origin + url, { theme });
@@ -85,7 +84,7 @@ describeInBrowser('a person who pays', () => {
     expect([...(await visitor.accessibilityProblems()), ...visitor.offences]).toEqual([]);
   });
 
-  it('pays through WebLN, and is not taken for paid before the node has the money', SLOW, async () => {
+  it('pays through WebLN, and is not taken for paid before the node has the money', async () => {
     const { orders, origin } = await openShop();
     const visitor = await visit(origin + (await orders.order({ amountMsat: 9_000n, returnUrl: '/thanks' })).url);
     await visitor.page.exposeFunction(
@@ -107,7 +106,7 @@ describeInBrowser('a person who pays', () => {
     await visitor.sees('Thanks from the shop');
   });
 
-  it('pays in the web component on another site, which hears how each order ends', SLOW, async () => {
+  it('pays in the web component on another site, which hears how each order ends', async () => {
     const { orders, origin } = await openShop();
     const [first, second] = [await orders.order({ amountMsat: 9_000n }), await orders.order({ amountMsat: 8_000n })];
     const visitor = await visit(
@@ -125,7 +124,7 @@ describeInBrowser('a person who pays', () => {
     expect(await visitor.page.evaluate('heard')).toEqual(['paid', 'canceled']);
   });
 
-  it('sends a form again once it is paid for', SLOW, async () => {
+  it('sends a form again once it is paid for', async () => {
     const visitor = await visit(`${(await openShop()).origin}/form`);
     await visitor.clicks('button', 'Send');
     await scanAndPay(visitor);
@@ -133,7 +132,7 @@ describeInBrowser('a person who pays', () => {
   });
 
   describeWithNginx('behind nginx', () => {
-    it('reads three articles for one payment, and is asked before a link of another site costs', SLOW, async () => {
+    it('reads three articles for one payment, and is asked before a link of another site costs', async () => {
       const { origin: app } = await openShop({ behindProxy: true });
       const nginx = await nginxFor(
         (address) => `server { listen ${address} ssl; ssl_certificate weather.crt; ssl_certificate_key weather.key;

@@ -8,7 +8,6 @@ import { meshSchema, type Mesh } from '../../src/devnet/cluster/control/contract
 import { chainKind } from '../harness/cluster/programs.ts';
 import { ClusterRun, allGone, processesOf } from '../harness/cluster/run.ts';
 
-const TIMEOUT_MS = 240_000;
 const WAITING = { timeout: 120_000, interval: 200 };
 
 let folder: string;
@@ -43,7 +42,7 @@ async function ask(run: ClusterRun, path: string, body?: object): Promise<unknow
 
 const meshOf = async (run: ClusterRun): Promise<Mesh> => meshSchema.parse(await ask(run, '/cluster/mesh'));
 
-describe('scripts/cluster --tower', { timeout: TIMEOUT_MS }, () => {
+describe('scripts/cluster --tower', () => {
   it('--check plays a cheat, says each step, and finds the whole channel in the wallet of the victim', async () => {
     const run = start('--tower', '--check', '--nodes', '2');
     expect(await run.ended, run.stderr).toBe(0);

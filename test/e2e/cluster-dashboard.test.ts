@@ -43,7 +43,7 @@ beforeAll(async () => {
   stream = new WebSocket(`ws://${host}/cluster/events`, ['runnel', `token.${hash.slice('#token='.length)}`]);
   stream.on('message', (data) => messages.push(JSON.parse(String(data)) as ControlMessage));
   await until(() => expect(messages.length).toBeGreaterThan(0));
-}, 240_000);
+});
 
 afterAll(async () => {
   stream?.terminate();
@@ -115,7 +115,7 @@ async function online(node: string): Promise<unknown[]> {
 }
 
 describe("a cluster's dashboard", () => {
-  it('shows the mesh, and what happens in it', { timeout: TIMEOUT_MS }, async () => {
+  it('shows the mesh, and what happens in it', async () => {
     const { json } = await ask('GET', '/cluster/mesh');
     const mesh = meshSchema.parse(json);
     expect(mesh.nodes).toEqual(
@@ -141,7 +141,7 @@ describe("a cluster's dashboard", () => {
     });
   });
 
-  it('kills a node and starts it again, which goes on where it was', { timeout: TIMEOUT_MS }, async () => {
+  it('kills a node and starts it again, which goes on where it was', async () => {
     expect(stateOf(await act('nodes/bob/kill'), 'bob')).toBe('down');
     await until(() => expect(stateOf(lastMesh(), 'bob')).toBe('down'));
     expect((await ask('GET', '/nodes/bob/v1/info')).status).toBe(503);
@@ -153,7 +153,7 @@ describe("a cluster's dashboard", () => {
     await until(async () => expect(await online('bob')).toEqual(['alice', 'carol']));
   });
 
-  it('shows a node that was stopped by its own API as down', { timeout: TIMEOUT_MS }, async () => {
+  it('shows a node that was stopped by its own API as down', async () => {
     expect((await ask('POST', '/nodes/bob/v1/stop', {})).status).toBe(200);
     await until(() => expect(stateOf(lastMesh(), 'bob')).toBe('down'));
     expect(stateOf(await act('nodes/bob/restart'), 'bob')).toBe('up');
@@ -161,38 +161,34 @@ describe("a cluster's dashboard", () => {
     await until(async () => expect(await online('bob')).toEqual(['alice', 'carol']));
   });
 
-  it(
-    'cuts links, around which payments find another way or none, and mends them',
-    { timeout: TIMEOUT_MS },
-    async () => {
-      const [ab, ac] = [
-        { a: 'alice', b: 'bob' },
-        { a: 'carol', b: 'alice' },
-      ];
-      const mesh = await act('links/cut', ac);
-      expect(mesh.links.filter(({ isCut }) => isCut)).toEqual([{ a: 'alice', b: 'carol', isCut: true }]);
-      await until(async () => expect(await online('alice')).toEqual(['bob']));
-      // Bob was away a moment ago: that his channels can be used again, alice learns by gossip.
-      await until(async () => expect(await pay()).toBe(2));
+  it('cuts links, around which payments find another way or none, and mends them', async () => {
+    const [ab, ac] = [
+      { a: 'alice', b: 'bob' },
+      { a: 'carol', b: 'alice' },
+    ];
+    const mesh = await act('links/cut', ac);
+    expect(mesh.links.filter(({ isCut }) => isCut)).toEqual([{ a: 'alice', b: 'carol', isCut: true }]);
+    await until(async () => expect(await online('alice')).toEqual(['bob']));
+    // Bob was away a moment ago: that his channels can be used again, alice learns by gossip.
+    await until(async () => expect(await pay()).toBe(2));
 
-      // A cut link stays cut, whatever its ends do.
-      await act('nodes/carol/restart');
-      await until(async () => expect(await online('carol')).toEqual(['bob']));
-      await until(async () => expect(await pay()).toBe(2));
+    // A cut link stays cut, whatever its ends do.
+    await act('nodes/carol/restart');
+    await until(async () => expect(await online('carol')).toEqual(['bob']));
+    await until(async () => expect(await pay()).toBe(2));
 
-      await act('links/cut', ab);
-      await until(async () => expect(await online('alice')).toEqual([]));
-      expect(await pay()).toEqual(expect.stringMatching(/no_route|failed/));
+    await act('links/cut', ab);
+    await until(async () => expect(await online('alice')).toEqual([]));
+    expect(await pay()).toEqual(expect.stringMatching(/no_route|failed/));
 
-      await act('links/mend', ac);
-      await act('links/mend', ab);
-      await until(async () => expect(await online('alice')).toEqual(['bob', 'carol']));
-      await until(async () => expect(await pay()).toBe(1));
-      expect(lastMesh()?.links.every(({ isCut }) => !isCut)).toBe(true);
-    },
-  );
+    await act('links/mend', ac);
+    await act('links/mend', ab);
+    await until(async () => expect(await online('alice')).toEqual(['bob', 'carol']));
+    await until(async () => expect(await pay()).toBe(1));
+    expect(lastMesh()?.links.every(({ isCut }) => !isCut)).toBe(true);
+  });
 
-  it('lets no gossip go around a partition, and pays over slow links after it', { timeout: TIMEOUT_MS }, async () => {
+  it('lets no gossip go around a partition, and pays over slow links after it', async () => {
     const [first, second, third] = cluster.nodes;
     const knowsFee = async (node: typeof first): Promise<boolean> =>
       (await node!.client.graph()).channels.some(({ policy1, policy2 }) =>
@@ -210,7 +206,7 @@ describe("a cluster's dashboard", () => {
     await act('links/shape-all', { profile: 'none' });
   });
 
-  it('makes random payments when its traffic is turned on', { timeout: TIMEOUT_MS }, async () => {
+  it('makes random payments when its traffic is turned on', async () => {
     await act('traffic', { perSecond: 10 });
     await until(() => expect(lastMesh()?.traffic).toMatchObject({ perSecond: 10, succeeded: expect.any(Number) }));
     await until(() => expect(lastMesh()?.traffic.succeeded).toBeGreaterThan(5));

@@ -12,7 +12,7 @@ import { described, fileWith, TOWN } from '../harness/graph/described.ts';
 import { nodeNamed } from '../harness/graph/graph.ts';
 
 describeInBrowser('a cluster with a graph', () => {
-  it('pays stand-ins, draws the attempts, reverts, and goes on with --keep', { timeout: 300_000 }, async () => {
+  it('pays stand-ins, draws the attempts, reverts, and goes on with --keep', async () => {
     compilePrograms();
     const folder = mkdtempSync(join(tmpdir(), 'runnel-graph-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,13 +8,14 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ChainProcess, type ChainOptions } from '../../src/devnet/cluster/chain-process.ts';
 import { ManagedProcess, ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { chainKind, compilePrograms, isAlive, repo } from '../harness/cluster/programs.ts';
+import { eventually } from '../harness/patience.ts';
 
 let folder: string;
 beforeAll(() => {
   compilePrograms();
   folder = mkdtempSync(join(tmpdir(), 'runnel-processes-'));
   // To compile may take its time.
-}, 240_000);
+});
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const chainIn = (name: string): ChainOptions => ({
@@ -23,7 +24,7 @@ const chainIn = (name: string): ChainOptions => ({
   logPath: join(folder, `${name}.log`),
 });
 
-const gone = (pid: number): Promise<void> => vi.waitFor(() => expect(isAlive(pid)).toBe(false), { timeout: 20_000 });
+const gone = (pid: number): Promise<void> => eventually(() => expect(isAlive(pid)).toBe(false));
 
 describe('the processes of a cluster', () => {
   it('are stopped in order, and again without harm', async () => {
@@ -47,7 +48,7 @@ describe('the processes of a cluster', () => {
     const logPath = join(folder, 'wrong.log');
     const child = group.start({ name: 'carol', program: 'runneld', args: ['--api-port', 'seventy'], logPath });
     await child.ended;
-    await vi.waitFor(() => expect(failed).toEqual([child]));
+    await eventually(() => expect(failed).toEqual([child]));
     expect(child.failure().message).toMatch(
       /^carol ended with exit status 2\. The end of its log, .*wrong\.log:\n.*api_port/s,
     );

@@ -8,17 +8,16 @@ import { compilePrograms } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
 import { hasPostgres } from '../harness/postgres/postgres.ts';
 
-const TIMEOUT_MS = 180_000;
 const PATIENCE = { timeout: 60_000, interval: 500 };
 
-describe('a cluster with a standby', { timeout: TIMEOUT_MS }, () => {
+describe('a cluster with a standby', () => {
   // PostgreSQL runs as another user under root, who must be able to reach its folder.
   const environment = { TMPDIR: tmpdir() };
   let folder: string;
   beforeAll(() => {
     compilePrograms();
     folder = mkdtempSync(join(tmpdir(), 'runnel-standby-'));
-  }, TIMEOUT_MS);
+  });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it('says how to get PostgreSQL, and why an option does not fit', async () => {

@@ -1,4 +1,3 @@
-// @module-tag slowest
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +9,6 @@ import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { chainKind, compilePrograms } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
 
-const TIMEOUT_MS = 300_000;
 const FILE = `
 nodes: [{ name: hub, policy: { feePpm: 200 } }, shop]
 channels:
@@ -23,7 +21,7 @@ beforeAll(() => {
   compilePrograms();
   folder = mkdtempSync(join(tmpdir(), 'runnel-topology-'));
   writeFileSync(join(folder, 'shop.yaml'), FILE);
-}, TIMEOUT_MS);
+});
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 async function stop(run: ClusterRun): Promise<void> {
@@ -51,43 +49,39 @@ it('refuses a wrong file by its line, before anything is started', async () => {
   expect(existsSync(join(folder, 'never'))).toBe(false);
 });
 
-it(
-  'changes a cluster under traffic, continues it with --keep, and starts an equal one from its file',
-  async () => {
-    const kept = ['--file', 'shop.yaml', '--keep', 'kept', '--payments', '4', '--block-interval', '0'];
-    const first = start(...kept, '--traffic', '2');
-    await first.saysOnStderr('Ctrl+C');
-    await verb('add-node kiosk shop --capacity 0.005btc --set policy.feePpm=9 --policy shop.feeBaseMsat=2sat');
-    const hub = first.report().nodes[0]?.nodeId ?? '';
-    const paid = await promisify(execFile)(join(folder, 'kept/bin/kiosk'), ['keysend', hub, '1000', '--json']);
-    expect(JSON.parse(paid.stdout)).toMatchObject({ status: 'succeeded' });
+it('changes a cluster under traffic, continues it with --keep, and starts an equal one from its file', async () => {
+  const kept = ['--file', 'shop.yaml', '--keep', 'kept', '--payments', '4', '--block-interval', '0'];
+  const first = start(...kept, '--traffic', '2');
+  await first.saysOnStderr('Ctrl+C');
+  await verb('add-node kiosk shop --capacity 0.005btc --set policy.feePpm=9 --policy shop.feeBaseMsat=2sat');
+  const hub = first.report().nodes[0]?.nodeId ?? '';
+  const paid = await promisify(execFile)(join(folder, 'kept/bin/kiosk'), ['keysend', hub, '1000', '--json']);
+  expect(JSON.parse(paid.stdout)).toMatchObject({ status: 'succeeded' });
 
-    await verb('add-channel hub kiosk 400000 --private --push 25%');
-    await verb('remove-channel kiosk shop');
-    await expect(verb('remove-channel kiosk shop')).rejects.toThrow('kiosk and shop have no open channel');
-    await verb('add-node gone hub');
-    await verb('remove-node gone');
-    await verb('traffic 0');
-    const { nodes, links, traffic } = meshSchema.parse(JSON.parse(await verb('status --json')));
-    expect(nodes.map(({ name }) => name)).toEqual(['hub', 'shop', 'kiosk']);
-    expect(links.map(({ a, b }) => [a, b].sort().join(' ')).sort()).toEqual(['hub kiosk', 'hub shop']);
-    expect(traffic.succeeded).toBeGreaterThan(0);
-    expect(existsSync(join(folder, 'kept/gone'))).toBe(false);
-    await stop(first);
+  await verb('add-channel hub kiosk 400000 --private --push 25%');
+  await verb('remove-channel kiosk shop');
+  await expect(verb('remove-channel kiosk shop')).rejects.toThrow('kiosk and shop have no open channel');
+  await verb('add-node gone hub');
+  await verb('remove-node gone');
+  await verb('traffic 0');
+  const { nodes, links, traffic } = meshSchema.parse(JSON.parse(await verb('status --json')));
+  expect(nodes.map(({ name }) => name)).toEqual(['hub', 'shop', 'kiosk']);
+  expect(links.map(({ a, b }) => [a, b].sort().join(' ')).sort()).toEqual(['hub kiosk', 'hub shop']);
+  expect(traffic.succeeded).toBeGreaterThan(0);
+  expect(existsSync(join(folder, 'kept/gone'))).toBe(false);
+  await stop(first);
 
-    const second = start(...kept);
-    await second.saysOnStderr('Ctrl+C');
-    expect(second.stderr).toContain('3 channels are usable, 3 of them from an earlier run');
-    expect(second.report()).toMatchObject({ ok: true, payments: { length: 4 } });
-    await verb('topology saved.yaml');
-    await stop(second);
+  const second = start(...kept);
+  await second.saysOnStderr('Ctrl+C');
+  expect(second.stderr).toContain('3 channels are usable, 3 of them from an earlier run');
+  expect(second.report()).toMatchObject({ ok: true, payments: { length: 4 } });
+  await verb('topology saved.yaml');
+  await stop(second);
 
-    const other = start('--file', 'saved.yaml', '--keep', 'kept');
-    expect(await other.ended).toBe(1);
-    expect(other.stderr).toContain('began with other nodes or channels: leave --file out');
+  const other = start('--file', 'saved.yaml', '--keep', 'kept');
+  expect(await other.ended).toBe(1);
+  expect(other.stderr).toContain('began with other nodes or channels: leave --file out');
 
-    await start('--file', 'saved.yaml', '--payments', '0').saysOnStderr('Ctrl+C');
-    expect(await verb('topology')).toBe(readFileSync(join(folder, 'saved.yaml'), 'utf8'));
-  },
-  TIMEOUT_MS,
-);
+  await start('--file', 'saved.yaml', '--payments', '0').saysOnStderr('Ctrl+C');
+  expect(await verb('topology')).toBe(readFileSync(join(folder, 'saved.yaml'), 'utf8'));
+});

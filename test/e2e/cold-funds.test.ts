@@ -13,8 +13,6 @@ import { Daemons, type Daemon } from '../harness/cluster/daemon.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 import { account } from '../harness/cold/cold-wallet.ts';
 
-const TIMEOUT_MS = 120_000;
-
 describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', () => {
   let daemons: Daemons;
   let chain: Bitcoind;
@@ -94,7 +92,7 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
       const { nodeId, addresses } = await peer.getinfo();
       await shop.connect({ nodeId, address: addresses[0]! });
     }
-  }, TIMEOUT_MS);
+  });
   afterAll(async () => {
     await daemons?.stop();
     await chain?.stop();
@@ -120,81 +118,77 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
     }
   });
 
-  it(
-    'fund channels, and receive the money of closed channels and the surplus of the hot wallet',
-    async () => {
-      const [bob, carol] = (await Promise.all(peers.map(async (peer) => (await peer.getinfo()).nodeId))) as [
-        string,
-        string,
-      ];
-      const file = (name: string): string => join(daemons.dataDirOf('shop'), name);
-      const funded = async (prefixes: readonly string[], amountsBtc: readonly number[]) => {
-        const inputs = await Promise.all(prefixes.map(async (prefix) => (await coinsOf(prefix))[0]));
-        const outputs: object[] = [];
-        for (const amount of amountsBtc) outputs.push({ [(await shop.newaddress()).address]: amount });
-        return wallet<{ psbt: string }>('savings', 'walletcreatefundedpsbt', inputs, outputs, 0, {
-          fee_rate: 3,
-          change_type: 'bech32m',
-        });
-      };
-      const legacy = await funded(['pkh('], [0.01]);
-      await expect(runnel(['psbt', 'open', legacy.psbt, `${bob}=1000000`])).rejects.toThrow(/not native segwit/);
-
-      // The batch has inputs of P2WPKH, taproot and multisig, and brings the fee reserve along. The draft is binary.
-      writeFileSync(
-        file('draft.psbt'),
-        Buffer.from((await funded(['wpkh(', 'tr(', 'wsh('], [0.01, 0.006, 0.003])).psbt, 'base64'),
-      );
-      const channels = [`${bob}=1000000`, `${carol}=600000`];
-      const { stderr } = await runnel(['psbt', 'open', file('draft.psbt'), ...channels, '--out', file('funding.psbt')]);
-      expect(stderr).toContain('The peers have signed');
-      const toSign = readFileSync(file('funding.psbt'), 'utf8');
-      const unfinalized = await wallet('savings', 'walletprocesspsbt', toSign, true, 'DEFAULT', true, false);
-      expect((await runnel(['psbt', 'send', '-'], JSON.stringify(unfinalized))).stdout).toMatch(/state +broadcast/);
-      await mine(6);
-      await expect.poll(states).toEqual(['normal', 'normal']);
-
-      // The wallet broadcasts a single channel's funding itself, and does not offer to replace it.
-      const single = await shop.psbtOpen({
-        psbt: (await funded(['wpkh('], [0.002])).psbt,
-        channels: [{ nodeId: carol, amountSat: 200_000n }],
+  it('fund channels, and receive the money of closed channels and the surplus of the hot wallet', async () => {
+    const [bob, carol] = (await Promise.all(peers.map(async (peer) => (await peer.getinfo()).nodeId))) as [
+      string,
+      string,
+    ];
+    const file = (name: string): string => join(daemons.dataDirOf('shop'), name);
+    const funded = async (prefixes: readonly string[], amountsBtc: readonly number[]) => {
+      const inputs = await Promise.all(prefixes.map(async (prefix) => (await coinsOf(prefix))[0]));
+      const outputs: object[] = [];
+      for (const amount of amountsBtc) outputs.push({ [(await shop.newaddress()).address]: amount });
+      return wallet<{ psbt: string }>('savings', 'walletcreatefundedpsbt', inputs, outputs, 0, {
+        fee_rate: 3,
+        change_type: 'bech32m',
       });
-      const { hex } = await wallet<{ hex: string }>('savings', 'walletprocesspsbt', single.psbt);
-      await chain.rpc.call('sendrawtransaction', [hex]);
-      expect((await runnel(['psbt', 'list'])).stdout).toMatch(new RegExp(`${single.fundingTxid}\nstate +broadcast`));
-      expect(await chain.rpc.call('getmempoolentry', [single.fundingTxid])).toMatchObject({
-        'bip125-replaceable': false,
-      });
-      await mine(6);
-      await expect.poll(states).toEqual(['normal', 'normal', 'normal']);
+    };
+    const legacy = await funded(['pkh('], [0.01]);
+    await expect(runnel(['psbt', 'open', legacy.psbt, `${bob}=1000000`])).rejects.toThrow(/not native segwit/);
 
-      await peers[1]!.close({ channel: single.channels[0]!.channelId });
-      await expect.poll(waiting).toBe(1);
-      const [close] = Object.values((await chain.rpc.call('getrawmempool', [true])) as { fees: { base: number } }[]);
-      await mine(1);
-      const closed = (await watched()).filter(([index]) => index > 0);
-      expect(closed).toEqual([[1, 200_000 - Math.round(close!.fees.base * 1e8)]]);
+    // The batch has inputs of P2WPKH, taproot and multisig, and brings the fee reserve along. The draft is binary.
+    writeFileSync(
+      file('draft.psbt'),
+      Buffer.from((await funded(['wpkh(', 'tr(', 'wsh('], [0.01, 0.006, 0.003])).psbt, 'base64'),
+    );
+    const channels = [`${bob}=1000000`, `${carol}=600000`];
+    const { stderr } = await runnel(['psbt', 'open', file('draft.psbt'), ...channels, '--out', file('funding.psbt')]);
+    expect(stderr).toContain('The peers have signed');
+    const toSign = readFileSync(file('funding.psbt'), 'utf8');
+    const unfinalized = await wallet('savings', 'walletprocesspsbt', toSign, true, 'DEFAULT', true, false);
+    expect((await runnel(['psbt', 'send', '-'], JSON.stringify(unfinalized))).stdout).toMatch(/state +broadcast/);
+    await mine(6);
+    await expect.poll(states).toEqual(['normal', 'normal']);
 
-      await started[0]!.process.stop();
-      started[0] = daemons.start('shop', chain, '--cold-keep-hot-sat', '1000000');
-      shop = await started[0].client();
-      await expect
-        .poll(async () => (await shop.channels()).channels.filter(({ connection }) => connection === 'online').length)
-        .toBeGreaterThan(1);
-      await expect.poll(waiting).toBe(1);
-      await mine(1);
-      await expect.poll(waiting).toBe(1);
-      await mine(6);
-      const { walletSat, channelsSat, movedSat } = await shop.cold();
-      const coins = (await watched()).filter(([index]) => index > 0);
-      expect(coins.map(([index]) => index)).toEqual([1, 2, 3]);
-      expect(BigInt(coins.reduce((sum, [, amountSat]) => sum + amountSat, 0))).toBe(movedSat);
-      expect(walletSat).toBeGreaterThanOrEqual(100_000n);
-      expect(walletSat + channelsSat).toBeLessThanOrEqual(1_000_000n);
-      const { isBalanced, sums } = await shop.books();
-      expect([isBalanced, sums.find(({ kind }) => kind === 'coldStorage')?.outMsat]).toEqual([true, movedSat * 1_000n]);
-      expect((await runnel(['cold'])).stdout).toMatch(/waits for +hot funds to exceed 1\u202f000\u202f000 sat/);
-    },
-    TIMEOUT_MS,
-  );
+    // The wallet broadcasts a single channel's funding itself, and does not offer to replace it.
+    const single = await shop.psbtOpen({
+      psbt: (await funded(['wpkh('], [0.002])).psbt,
+      channels: [{ nodeId: carol, amountSat: 200_000n }],
+    });
+    const { hex } = await wallet<{ hex: string }>('savings', 'walletprocesspsbt', single.psbt);
+    await chain.rpc.call('sendrawtransaction', [hex]);
+    expect((await runnel(['psbt', 'list'])).stdout).toMatch(new RegExp(`${single.fundingTxid}\nstate +broadcast`));
+    expect(await chain.rpc.call('getmempoolentry', [single.fundingTxid])).toMatchObject({
+      'bip125-replaceable': false,
+    });
+    await mine(6);
+    await expect.poll(states).toEqual(['normal', 'normal', 'normal']);
+
+    await peers[1]!.close({ channel: single.channels[0]!.channelId });
+    await expect.poll(waiting).toBe(1);
+    const [close] = Object.values((await chain.rpc.call('getrawmempool', [true])) as { fees: { base: number } }[]);
+    await mine(1);
+    const closed = (await watched()).filter(([index]) => index > 0);
+    expect(closed).toEqual([[1, 200_000 - Math.round(close!.fees.base * 1e8)]]);
+
+    await started[0]!.process.stop();
+    started[0] = daemons.start('shop', chain, '--cold-keep-hot-sat', '1000000');
+    shop = await started[0].client();
+    await expect
+      .poll(async () => (await shop.channels()).channels.filter(({ connection }) => connection === 'online').length)
+      .toBeGreaterThan(1);
+    await expect.poll(waiting).toBe(1);
+    await mine(1);
+    await expect.poll(waiting).toBe(1);
+    await mine(6);
+    const { walletSat, channelsSat, movedSat } = await shop.cold();
+    const coins = (await watched()).filter(([index]) => index > 0);
+    expect(coins.map(([index]) => index)).toEqual([1, 2, 3]);
+    expect(BigInt(coins.reduce((sum, [, amountSat]) => sum + amountSat, 0))).toBe(movedSat);
+    expect(walletSat).toBeGreaterThanOrEqual(100_000n);
+    expect(walletSat + channelsSat).toBeLessThanOrEqual(1_000_000n);
+    const { isBalanced, sums } = await shop.books();
+    expect([isBalanced, sums.find(({ kind }) => kind === 'coldStorage')?.outMsat]).toEqual([true, movedSat * 1_000n]);
+    expect((await runnel(['cold'])).stdout).toMatch(/waits for +hot funds to exceed 1\u202f000\u202f000 sat/);
+  });
 });

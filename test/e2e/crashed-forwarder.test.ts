@@ -32,4 +32,4 @@ it('takes a small forward back on chain after kill -9, although the next hop sta
   expect(await status()).toBe('failed');
   expect((await bob.client.channel({ channel: channelId })).closingTxid).toBeDefined();
   expect((await alice.client.channels({})).channels.map(({ state }) => state)).toEqual(['normal']);
-}, 400_000);
+});

@@ -39,7 +39,7 @@ let chainFolder: string;
 let chain: Program;
 let chainPort: number;
 
-beforeAll(() => compilePrograms(), 120_000);
+beforeAll(() => compilePrograms());
 
 function start(command: string, args: readonly string[], user: Pick<SpawnOptions, 'uid' | 'gid'> = {}): Program {
   const program = new Program(command, args, { env: { PATH: process.env.PATH ?? '', HOME: folder }, ...user });
@@ -77,7 +77,7 @@ beforeAll(async () => {
   for (let i = 0; i < 30; i++) await client.newaddress();
   soundId = (await client.getinfo()).nodeId;
   await daemon.stop();
-}, 60_000);
+});
 /** The present test goes on with the data folder of a node that has been run before. */
 const useSoundFolder = (): void => cpSync(sound, dataDir, { recursive: true });
 
@@ -349,7 +349,7 @@ describe('a data folder that cannot be used', () => {
     const { daemon, client } = await startedDaemon();
     expect((await client.getinfo()).nodeId).toBe(soundId);
     expect(await daemon.stop()).toBe(0);
-  }, 60_000);
+  });
 
   it('is refused if its seed cannot be read', async () => {
     useSoundFolder();
@@ -418,7 +418,7 @@ describe('a running daemon', () => {
       await sleep(50);
     }
     expect(await daemon.stop()).toBe(0);
-  }, 60_000);
+  });
 
   it('whose disk fills up ends with the reason, and goes on from what it had written', async () => {
     const { daemon, client } = await startedDaemon();

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
 
-beforeAll(() => void compilePrograms(), 600_000);
+beforeAll(() => void compilePrograms());
 
 /** Every node imports these on demand. */
 const ALWAYS = /^(daemon-program|runneld-flags|run-daemon|start-node|server)-/;
@@ -79,7 +79,7 @@ describe('the space for young objects', () => {
     expect(after(30).growth).toBe(1);
   });
 
-  it('grows in a busy process, but not to the limit of V8', { timeout: 60_000 }, () => {
+  it('grows in a busy process, but not to the limit of V8', () => {
     expect(after(600).half).toBe(8);
   });
 });

@@ -23,7 +23,7 @@ describeInBrowser("an operator's controls in the dashboard", () => {
     await mesh?.stop();
   });
 
-  it('change the policy and the UTXOs', { timeout: 90_000 }, async () => {
+  it('change the policy and the UTXOs', async () => {
     const alice = mesh.node('alice');
     const { channelId: channel, nodeId } = (await alice.channels()).channels[0]!;
     const visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/channel/${channel}`);
@@ -63,7 +63,7 @@ describeInBrowser("an operator's controls in the dashboard", () => {
     expect(visitor.offences).toEqual([]);
   });
 
-  it('rebalance a channel, and pay over a chosen one', { timeout: 90_000 }, async () => {
+  it('rebalance a channel, and pay over a chosen one', async () => {
     const { alice, carol, dave, routesOf } = await diamond();
     const { channelId, localMsat } = await channelWith(alice, carol);
     const visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/channel/${channelId}`);

@@ -5,7 +5,7 @@ import { TOKEN } from '../harness/api/fake-node.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 
 describeInBrowser('the dashboard of a daemon with failover', () => {
-  it('follows the role without a reload', { timeout: 90_000 }, async () => {
+  it('follows the role without a reload', async () => {
     const daemon = await fakeDaemon(STANDBY, { showtoken: async () => ({ all: true }) });
     const browser = await startBrowser();
     onTestFinished(() => browser.close());

@@ -43,7 +43,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     dashboard.control.setReady();
     browser = await startBrowser();
     visitor = await Visitor.open(browser, dashboard.link, { calm: true });
-  }, 150_000);
+  });
 
   afterAll(async () => {
     await browser?.close();
@@ -79,7 +79,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     }, TIMEOUT_MS);
   }
 
-  it('comes in by the link, whose token is not left in the address', { timeout: TIMEOUT_MS }, async () => {
+  it('comes in by the link, whose token is not left in the address', async () => {
     await visitor.seesHeading('Mesh');
     await visitor.sees('live');
     expect(visitor.page.url()).not.toContain('token');
@@ -94,38 +94,34 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     ]);
   });
 
-  it(
-    'pays over two hops by keyboard, and looks at the way that the payment took',
-    { timeout: TIMEOUT_MS },
-    async () => {
-      await visitor.find('button', 'Find').press('Enter');
-      await listed('Nodes', /^alice/).focus();
-      await visitor.press('End');
-      await visitor.seesHeading('carol');
-      await visitor.find('button', 'Invoice and pay').focus();
-      await visitor.press('Enter');
-      await visitor.fills('Amount in sat', '25000');
-      await visitor.press('Enter');
-      await visitor.sees('Pay at most 25 250 sat');
-      await visitor.press('Tab', 'Tab', 'Enter');
-      await visitor.sees(/^25.000(\.000)? sat paid, for a fee of 3\.5 sat/);
-      await visitor.goTo('#/@alice/payments');
-      await visitor.page.getByRole('rowheader').getByRole('link').first().click();
-      await visitor.seesHeading(/^Payment/);
-      const route = visitor.page.getByRole('list', { name: 'Route' });
-      // The hops come with the payment, their names with the mesh.
-      await vi.waitFor(async () => {
-        expect(await route.getByRole('listitem').allTextContents()).toEqual([
-          expect.stringMatching(/^alice.*pays/),
-          expect.stringMatching(/^bob.*keeps/),
-          expect.stringMatching(/^carol/),
-        ]);
-      }, TIMEOUT_MS / 3);
-      await visitor.sees('What the node learned:');
-    },
-  );
+  it('pays over two hops by keyboard, and looks at the way that the payment took', async () => {
+    await visitor.find('button', 'Find').press('Enter');
+    await listed('Nodes', /^alice/).focus();
+    await visitor.press('End');
+    await visitor.seesHeading('carol');
+    await visitor.find('button', 'Invoice and pay').focus();
+    await visitor.press('Enter');
+    await visitor.fills('Amount in sat', '25000');
+    await visitor.press('Enter');
+    await visitor.sees('Pay at most 25 250 sat');
+    await visitor.press('Tab', 'Tab', 'Enter');
+    await visitor.sees(/^25.000(\.000)? sat paid, for a fee of 3\.5 sat/);
+    await visitor.goTo('#/@alice/payments');
+    await visitor.page.getByRole('rowheader').getByRole('link').first().click();
+    await visitor.seesHeading(/^Payment/);
+    const route = visitor.page.getByRole('list', { name: 'Route' });
+    // The hops come with the payment, their names with the mesh.
+    await vi.waitFor(async () => {
+      expect(await route.getByRole('listitem').allTextContents()).toEqual([
+        expect.stringMatching(/^alice.*pays/),
+        expect.stringMatching(/^bob.*keeps/),
+        expect.stringMatching(/^carol/),
+      ]);
+    }, TIMEOUT_MS / 3);
+    await visitor.sees('What the node learned:');
+  });
 
-  it('draws that payment on the mesh, and opens its onion by keyboard', { timeout: TIMEOUT_MS }, async () => {
+  it('draws that payment on the mesh, and opens its onion by keyboard', async () => {
     const paymentPage = visitor.place;
     const records = () => visitor.find('region', 'Drawn payment').getByRole('definition').allTextContents();
     const terms = ['25\u202f000 sat', expect.stringMatching(/^block \d+$/)];
@@ -144,7 +140,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await expect.poll(() => visitor.place).toBe(paymentPage);
   });
 
-  it('follows that payment message by message, into a journal and back', { timeout: TIMEOUT_MS }, async () => {
+  it('follows that payment message by message, into a journal and back', async () => {
     const paymentHash = visitor.place.slice(-64);
     const arrows = visitor.find('list', 'Messages and events').getByRole('listitem');
     await visitor.clicks('link', 'Message sequence');
@@ -171,7 +167,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.seesHeading('Its messages');
   });
 
-  it("shows a node's invoice as a QR code, and then as paid and as income", { timeout: TIMEOUT_MS }, async () => {
+  it("shows a node's invoice as a QR code, and then as paid and as income", async () => {
     await visitor.goTo('#/@bob/invoices');
     await submits(visitor, 'Receive', { Amount: '1200' });
     await cluster.nodes[alice]!.client.pay({ invoice: await scans(visitor) });
@@ -181,7 +177,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.sees(/^Payments received1.200 sat$/);
   });
 
-  it('opens a channel, and sees it become usable', { timeout: TIMEOUT_MS }, async () => {
+  it('opens a channel, and sees it become usable', async () => {
     await select('Nodes', /^carol/);
     await visitor.clicks('button', 'Open channel');
     await visitor.fills('Capacity in sat', '500000');
@@ -197,7 +193,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.sees('3 nodes, 3 channels');
   });
 
-  it('kills a node, sees it down, and starts it again', { timeout: TIMEOUT_MS }, async () => {
+  it('kills a node, sees it down, and starts it again', async () => {
     await select('Nodes', /^bob/);
     await visitor.clicks('button', 'Kill');
     await visitor.sees('bob is killed');
@@ -207,7 +203,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await listed('Nodes', /^bob.*up/).waitFor();
   });
 
-  it('cuts a link, and mends it', { timeout: TIMEOUT_MS }, async () => {
+  it('cuts a link, and mends it', async () => {
     await select('Channels', /^(bob – carol|carol – bob)/);
     await visitor.clicks('button', 'Cut the link');
     await visitor.sees(/^The link between .* is cut/);
@@ -215,43 +211,39 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.sees(/^The link between .* is restored/);
   });
 
-  it(
-    'goes back in the journal of a channel by the arrow keys, and returns to now',
-    { timeout: TIMEOUT_MS },
-    async () => {
-      await visitor.goTo('#/@alice/channels');
-      await visitor.page.getByRole('rowheader').getByRole('link', { name: 'bob' }).click();
-      await visitor.seesHeading('Channel with bob');
-      await visitor.seesHeading('Our commitment');
-      await visitor.seesHeading('The channel is open');
-      const boxes = () =>
-        Promise.all(
-          ['.slider input', '.story', '.statechart .chart-scroll'].map((part) =>
-            visitor.page.locator(part).first().boundingBox(),
-          ),
-        );
-      await visitor.page.getByRole('slider').focus();
-      const live = await boxes();
-      await visitor.press('Home');
-      await visitor.sees(/^entry 0 of/);
-      await visitor.press('ArrowRight', 'ArrowRight');
-      await visitor.sees(/^entry 2 of/);
-      await visitor.seesHeading('Entry 2');
-      await visitor.seesHeading(/accept.channel/);
-      await visitor.sees(/^dust.limit/i);
-      expect(await boxes()).toEqual(live);
-      await visitor.clicks('button', 'Both ends');
-      await visitor.find('button', 'accept_channel from bob, arrived').waitFor();
-      await visitor.clicks('button', /^Lifecycle$/);
-      await visitor.clicks('button', 'Count transitions');
-      await visitor.sees(/^Entries 0 to \d+ took/);
-      await visitor.clicks('button', 'Hide the counts');
-      await visitor.clicks('button', 'Now');
-      await visitor.sees(/entries in the journal$/);
-    },
-  );
+  it('goes back in the journal of a channel by the arrow keys, and returns to now', async () => {
+    await visitor.goTo('#/@alice/channels');
+    await visitor.page.getByRole('rowheader').getByRole('link', { name: 'bob' }).click();
+    await visitor.seesHeading('Channel with bob');
+    await visitor.seesHeading('Our commitment');
+    await visitor.seesHeading('The channel is open');
+    const boxes = () =>
+      Promise.all(
+        ['.slider input', '.story', '.statechart .chart-scroll'].map((part) =>
+          visitor.page.locator(part).first().boundingBox(),
+        ),
+      );
+    await visitor.page.getByRole('slider').focus();
+    const live = await boxes();
+    await visitor.press('Home');
+    await visitor.sees(/^entry 0 of/);
+    await visitor.press('ArrowRight', 'ArrowRight');
+    await visitor.sees(/^entry 2 of/);
+    await visitor.seesHeading('Entry 2');
+    await visitor.seesHeading(/accept.channel/);
+    await visitor.sees(/^dust.limit/i);
+    expect(await boxes()).toEqual(live);
+    await visitor.clicks('button', 'Both ends');
+    await visitor.find('button', 'accept_channel from bob, arrived').waitFor();
+    await visitor.clicks('button', /^Lifecycle$/);
+    await visitor.clicks('button', 'Count transitions');
+    await visitor.sees(/^Entries 0 to \d+ took/);
+    await visitor.clicks('button', 'Hide the counts');
+    await visitor.clicks('button', 'Now');
+    await visitor.sees(/entries in the journal$/);
+  });
 
-  it('closes a channel by force, and watches it to its end', { timeout: 2 * TIMEOUT_MS }, async () => {
+  it('closes a channel by force, and watches it to its end', async () => {
     const before = await cluster.nodes[alice]!.client.balance();
     const { channels: open } = await cluster.nodes[alice]!.client.channels();
     const { localMsat } = open.find(({ nodeId }) => nodeId === cluster.nodes[bob]!.id)!;
@@ -291,7 +283,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     expect(Number(costSat)).toBeLessThan(5_000);
   });
 
-  it('exports audit files that verify, unless one is tampered with', { timeout: TIMEOUT_MS }, async () => {
+  it('exports audit files that verify, unless one is tampered with', async () => {
     const runnel = (...args: readonly string[]) => {
       const { status, stdout, stderr } = spawnSync(process.execPath, [programPath('runnel'), ...args], {
         encoding: 'utf8',
@@ -327,7 +319,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     ['light', 'all'],
     ['dark', 'contrast'],
   ] as const) {
-    it(`meets no fault that axe finds in the main views, ${theme} (${rules})`, { timeout: TIMEOUT_MS }, async () => {
+    it(`meets no fault that axe finds in the main views, ${theme} (${rules})`, async () => {
       const other = await Visitor.open(browser, dashboard.link, { theme, calm: true });
       const { channels } = await cluster.nodes[alice]!.client.channels({ closed: true });
       const { payments } = await cluster.nodes[alice]!.client.payments();

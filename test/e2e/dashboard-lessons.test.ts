@@ -16,7 +16,6 @@ import { isThorough } from '../harness/effort.ts';
 const layout = isThorough
   ? DEFAULT_LAYOUT
   : topologyOf({ channels: [{ from: 'alice', to: 'bob', capacitySat: 1_000_000n, pushMsat: 400_000_000n }] });
-const SLOW = { timeout: 240_000 };
 
 const SMALLEST_TEXT_PX = `Math.min(...[...document.querySelectorAll('main *')]
   .map((element) => parseFloat(getComputedStyle(element).fontSize)))`;
@@ -51,14 +50,14 @@ describeInBrowser('the lessons of a cluster', () => {
     browser = await startBrowser();
     visitor = await Visitor.open(browser, host.dashboard.link, { calm: true, width: 1_440, height: 900 });
     visitor.page.setDefaultTimeout(120_000);
-  }, 240_000);
+  });
   afterEach(() => expect([...visitor.offences, ...host.crashes]).toEqual([]));
   afterAll(async () => {
     await browser?.close();
     await host?.stop();
   });
 
-  it('plays the cheat by its button, and keeps the words above the page that they link to', SLOW, async () => {
+  it('plays the cheat by its button, and keeps the words above the page that they link to', async () => {
     await play('Someone cheats with an old state');
     await bar().getByText('Look at:').getByRole('link').click();
     await bar().getByText('paused').waitFor();
@@ -106,13 +105,13 @@ describeInBrowser('the lessons of a cluster', () => {
     await bar().waitFor({ state: 'hidden' });
   });
 
-  it('lists the lessons by the verb, and says what it cannot do', SLOW, async () => {
+  it('lists the lessons by the verb, and says what it cannot do', async () => {
     expect(await verb()).toMatch(/database +6 +A node loses its database/);
     await expect(verb('stop')).rejects.toThrow('no lesson is being played');
   });
 
   // The tests in one process play every lesson each time.
-  it.runIf(isThorough).each(catalog)('plays $name to its end', SLOW, async ({ title, numSteps }) => {
+  it.runIf(isThorough).each(catalog)('plays $name to its end', async ({ title, numSteps }) => {
     await play(title);
     await bar().getByText('Look at:').getByRole('link').click();
     await bar().getByText('paused').waitFor();
@@ -120,7 +119,7 @@ describeInBrowser('the lessons of a cluster', () => {
     await bar().getByText('done', { exact: true }).waitFor();
   });
 
-  it.runIf(isThorough)('prints each step by the verb', SLOW, async () => {
+  it.runIf(isThorough)('prints each step by the verb', async () => {
     expect(await verb('Payment', '--step-seconds', '0')).toMatch(/^1\/5 .*5\/5 .*The lesson is done\./s);
   });
 });

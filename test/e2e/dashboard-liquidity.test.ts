@@ -16,7 +16,6 @@ import { submits } from '../harness/owner.ts';
 
 /** `./scripts/screenshots` names a folder. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
-const SLOW = { timeout: 120_000 };
 const layout = topologyOf({
   nodes: ['alice', { ...PROVIDER, provider: { ...PROVIDER.provider, batchSeconds: 0 } }, { ...SHOP, peers: 'alice' }],
   channels: [['alice', 'provider']],
@@ -51,20 +50,20 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     mesh = await processMesh(host);
     browser = await startBrowser();
     visitor = await Visitor.open(browser, host.dashboard.link, { calm: true });
-  }, 240_000);
+  });
   afterEach(() => expect([...visitor.offences, ...host.crashes]).toEqual([]));
   afterAll(async () => {
     await browser?.close();
     await host?.stop();
   });
 
-  it('warns of an amount that is too small to buy a channel', SLOW, async () => {
+  it('warns of an amount that is too small to buy a channel', async () => {
     await receive('100');
     await visitor.sees(/smallest|at least/);
     await visitor.clicks('button', 'Done');
   });
 
-  it('shows the price, and is paid although provider and shop were killed after the invoice', SLOW, async () => {
+  it('shows the price, and is paid although provider and shop were killed after the invoice', async () => {
     await receive('50000');
     await visitor.sees(/buys a channel from provider, which deducts [\d\s]+ sat/);
     const invoice = await visitor.page.getByLabel('The invoice', { exact: true }).inputValue();
@@ -84,7 +83,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await seesRow(/provider leased just in time/);
   });
 
-  it('orders a channel at the price that was confirmed, and follows the order', SLOW, async () => {
+  it('orders a channel at the price that was confirmed, and follows the order', async () => {
     const purchases = async () => (await mesh.node('shop').liquidityPurchases()).purchases;
     await visitor.clicks('button', 'Get quotes');
     await visitor.clicks('button', 'Buy …');
@@ -105,7 +104,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     expect(await mesh.faults()).toEqual([]);
   });
 
-  it('names what a refund lacks, then refunds the sale and lists it as refunded', SLOW, async () => {
+  it('names what a refund lacks, then refunds the sale and lists it as refunded', async () => {
     const [alice, shop] = [mesh.node('alice'), mesh.node('shop')];
     await visitor.goTo('#/@shop/overview');
     await submits(visitor, 'Refund …', { "The payer's invoice": (await alice.invoice({})).invoice! });
@@ -121,7 +120,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await seesRow(/50\s000 sat refunded/);
   });
 
-  it("shows the channels' amounts on a phone", SLOW, async () => {
+  it("shows the channels' amounts on a phone", async () => {
     await visitor.goTo('#/@shop/channels');
     await visitor.page
       .locator('.cards')
@@ -131,14 +130,14 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await expectFitsPhone();
   });
 
-  it('pays an empty node that joins later, as --check does', SLOW, async () => {
+  it('pays an empty node that joins later, as --check does', async () => {
     await mesh.addNode({ ...SHOP, name: 'kiosk', peers: 'alice' });
     const before = { nodes: await takeSnapshot(host.cluster), outcomes: [], problems: [] };
     const report = await withFirstSales(host.cluster, layoutOf(host.state.settings()), before, () => {});
     expect(report).toMatchObject({ problems: [], outcomes: [{ from: 'alice', to: 'kiosk', status: 'succeeded' }] });
   });
 
-  it('shows the provider its sales, and closes a leased channel only once that is confirmed', SLOW, async () => {
+  it('shows the provider its sales, and closes a leased channel only once that is confirmed', async () => {
     await visitor.goTo('#/@provider/liquidity');
     await visitor.sees(/^2\s000\s000 sat$/);
     await expectFitsPhone();
@@ -155,7 +154,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await visitor.sees('Closing the channel with');
   });
 
-  it('pays and closes from the mesh, without a selection', SLOW, async () => {
+  it('pays and closes from the mesh, without a selection', async () => {
     await visitor.goTo('#/mesh');
     await submits(visitor, 'Pay …', { 'Amount in sat': '700' });
     await visitor.sees(/^700 sat paid/);

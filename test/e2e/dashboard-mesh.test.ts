@@ -34,30 +34,26 @@ describeInBrowser('a mesh of 300 nodes', () => {
       { timeout: 100_000 },
     );
 
-  it(
-    'is drawn with all channels, follows payments, and draws nothing where nothing moves',
-    { timeout: 200_000 },
-    async () => {
-      visitor = await Visitor.open(browser, mesh.link);
-      await visitor.page.addInitScript(COUNT_FRAMES);
-      await visitor.page.reload();
-      await visitor.goTo('#/mesh');
-      await visitor.find('img', /300 nodes, 6 of them down/).waitFor();
-      // Of each channel one end at least is up, or nobody tells of it.
-      await visitor.find('img', /(11[89]\d|1200) channels/).waitFor({ timeout: 100_000 });
-      await comesToRest(3_000);
-      const atRest = await frames();
-      expect(atRest).toBeGreaterThan(0);
-      mesh.pay(1_000);
-      await expect.poll(frames).toBeGreaterThan(atRest);
-      await comesToRest(1_500);
-      await unfold(visitor.page, 'Find');
-      await visitor.fills('Search nodes and channels', 'node29');
-      await visitor
-        .find('listbox', 'Nodes')
-        .getByRole('option', { name: /^node299/ })
-        .waitFor();
-      expect(visitor.offences).toEqual([]);
-    },
-  );
+  it('is drawn with all channels, follows payments, and draws nothing where nothing moves', async () => {
+    visitor = await Visitor.open(browser, mesh.link);
+    await visitor.page.addInitScript(COUNT_FRAMES);
+    await visitor.page.reload();
+    await visitor.goTo('#/mesh');
+    await visitor.find('img', /300 nodes, 6 of them down/).waitFor();
+    // Of each channel one end at least is up, or nobody tells of it.
+    await visitor.find('img', /(11[89]\d|1200) channels/).waitFor({ timeout: 100_000 });
+    await comesToRest(3_000);
+    const atRest = await frames();
+    expect(atRest).toBeGreaterThan(0);
+    mesh.pay(1_000);
+    await expect.poll(frames).toBeGreaterThan(atRest);
+    await comesToRest(1_500);
+    await unfold(visitor.page, 'Find');
+    await visitor.fills('Search nodes and channels', 'node29');
+    await visitor
+      .find('listbox', 'Nodes')
+      .getByRole('option', { name: /^node299/ })
+      .waitFor();
+    expect(visitor.offences).toEqual([]);
+  });
 });

@@ -11,7 +11,6 @@ import { expectSound, scans, submits } from '../harness/owner.ts';
 import { startReceiver, status } from '../harness/webhook-receiver.ts';
 
 const PHONE: Look = { width: 390, height: 844, theme: 'dark' };
-const SLOW = { timeout: 90_000 };
 
 const start = () =>
   startMesh({
@@ -45,7 +44,7 @@ describeInBrowser('an owner at the dashboard', () => {
   };
   const shown = (what: string): Promise<string> => visitor.find('textbox', `The ${what}`).inputValue();
 
-  it('is led from an empty node to its first payment', SLOW, async () => {
+  it('is led from an empty node to its first payment', async () => {
     const { dave, bob } = mesh;
     await dave.withdraw({ address: (await bob.newaddress()).address, all: true });
     await mesh.mine(1);
@@ -87,7 +86,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.find('heading', /^Next step/).waitFor({ state: 'detached' });
   });
 
-  it('is paid a price in dollars on a phone, over Lightning and on chain', SLOW, async () => {
+  it('is paid a price in dollars on a phone, over Lightning and on chain', async () => {
     await open(mesh.alice, 'overview', PHONE);
     await visitor.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await submits(visitor, 'Receive', { Description: 'Coffee', Amount: '$2.50' });
@@ -120,7 +119,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.sees('20 000 sat have arrived on chain');
   });
 
-  it('makes an AMP invoice, counts its payments, and shows their HTLCs', SLOW, async () => {
+  it('makes an AMP invoice, counts its payments, and shows their HTLCs', async () => {
     await open(mesh.alice, 'invoices');
     await visitor.clicks('button', 'Receive');
     await visitor.fills('Amount', '300');
@@ -142,7 +141,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await expectSound(visitor);
   });
 
-  it('makes an offer, sees it paid, and disables it', SLOW, async () => {
+  it('makes an offer, sees it paid, and disables it', async () => {
     await open(mesh.alice, 'offers');
     await submits(visitor, 'New offer', { Amount: '700', Description: 'Tips' });
     const invoice = await scans(visitor);
@@ -154,7 +153,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.find('row', /^Tips.*disabled/).waitFor();
   });
 
-  it('gives a program a token and an app a connection, and revokes both', SLOW, async () => {
+  it('gives a program a token and an app a connection, and revokes both', async () => {
     const revokes = async (secret: string): Promise<void> => {
       await visitor.clicks('button', 'Done');
       await visitor.clicks('button', 'Revoke …');
@@ -187,7 +186,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await revokes(new URL(uri).searchParams.get('secret')!);
   });
 
-  it('makes, tests, replays and deletes a webhook', SLOW, async () => {
+  it('makes, tests, replays and deletes a webhook', async () => {
     const receiver = await startReceiver();
     await mesh.bob.pay({ invoice: (await mesh.carol.invoice({ amountMsat: 9_000n })).invoice });
     await open(mesh.carol, 'webhooks');
@@ -210,7 +209,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.sees('No webhooks yet');
   });
 
-  it('shows a token that may only read the income of the books, and no action', SLOW, async () => {
+  it('shows a token that may only read the income of the books, and no action', async () => {
     const { alice, bob, carol } = mesh;
     await alice.pay({ invoice: (await carol.invoice({ amountMsat: 40_000_000n })).invoice });
     await alice.pay({ invoice: (await bob.invoice({ amountMsat: 1_234_567n })).invoice });

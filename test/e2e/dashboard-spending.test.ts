@@ -9,7 +9,6 @@ import { expectSound, losesAnswer, submits } from '../harness/owner.ts';
 
 const HOSTILE = '<img src=x onerror=alert(1)>\u202e';
 const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
-const SLOW = { timeout: 90_000 };
 
 type Mesh = Awaited<ReturnType<typeof startInProcess>>['mesh'];
 
@@ -53,7 +52,7 @@ describeInBrowser('spending from the dashboard', () => {
   const invoiceOf = async (amountMsat: bigint) => (await carol.invoice({ amountMsat, description: HOSTILE })).invoice;
   const paid = async (): Promise<number> => (await alice.payments({ status: 'succeeded' })).total;
 
-  it('shows the fee first, and takes neither a double click nor a second Enter for consent', SLOW, async () => {
+  it('shows the fee first, and takes neither a double click nor a second Enter for consent', async () => {
     const before = await paid();
     const To = `bitcoin:${ADDRESS}?amount=0.0002&lightning=${await invoiceOf(20_000_000n)}`;
     await submits(visitor, 'Send', { To });
@@ -73,7 +72,7 @@ describeInBrowser('spending from the dashboard', () => {
     expect(await paid()).toBe(before + 1);
   });
 
-  it('shows that payment by name below one balance, and neither commands nor dollars', SLOW, async () => {
+  it('shows that payment by name below one balance, and neither commands nor dollars', async () => {
     await visitor.page.setViewportSize({ width: 390, height: 664 });
     await visitor.goTo('#/overview');
     const { channels, onchain } = await alice.balance();
@@ -92,7 +91,7 @@ describeInBrowser('spending from the dashboard', () => {
       .waitFor();
   });
 
-  it('says how it reads 12.500, and names a link that contradicts itself', SLOW, async () => {
+  it('says how it reads 12.500, and names a link that contradicts itself', async () => {
     const To = `bitcoin:${ADDRESS}?amount=0.00002&lightning=${await invoiceOf(20_000_000n)}`;
     await submits(visitor, 'Send', { To, 'Fee limit in sat': '12.500' });
     await visitor.sees(
@@ -102,7 +101,7 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.sees('12.500 is read as 12.5 sat');
   });
 
-  it("pays a URI's offer for the amount that was shown, after the payee has rejected its invoice", SLOW, async () => {
+  it("pays a URI's offer for the amount that was shown, after the payee has rejected its invoice", async () => {
     const { invoice, paymentHash } = await carol.invoice({ amountMsat: 30_000_000n });
     await carol.cancelinvoice({ paymentHash });
     await submits(visitor, 'Send', { To: `bitcoin:?lightning=${invoice}&lno=${(await carol.offer({})).offer}` });
@@ -111,7 +110,7 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.sees('30 000 sat paid');
   });
 
-  it('pays a Lightning address what was shown, although it asks for more or replays an invoice', SLOW, async () => {
+  it('pays a Lightning address what was shown, although it asks for more or replays an invoice', async () => {
     const fields = { To: 'carol@example.com', 'Amount in sat': '1000' };
     const [honest, greedy] = [await invoiceOf(1_000_000n), await invoiceOf(90_000_000n)];
     served = honest;
@@ -128,7 +127,7 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.sees('the payee has sent an invoice that this node has paid before');
   });
 
-  it('pays an offer once, through a lost answer and a reload', SLOW, async () => {
+  it('pays an offer once, through a lost answer and a reload', async () => {
     const { offer, offerId } = await carol.offer({ amountMsat: 100_000n, description: 'tea', maxQuantity: 5 });
     await losesAnswer(visitor, '/v1/payments');
     await submits(visitor, 'Send', { To: offer, Quantity: '3', Note: 'with milk' });
@@ -143,7 +142,7 @@ describeInBrowser('spending from the dashboard', () => {
     ]);
   });
 
-  it('sends a keysend, a funding and the amount of a URI once, although each answer is lost', SLOW, async () => {
+  it('sends a keysend, a funding and the amount of a URI once, although each answer is lost', async () => {
     const [payments, { total }] = [await paid(), await alice.transactions()];
     const atCarol = `#/mesh?node=${(await carol.getinfo()).nodeId}`;
     for (const [place, path, button, fields, confirm, done] of [
@@ -168,7 +167,7 @@ describeInBrowser('spending from the dashboard', () => {
     expect([await paid(), (await alice.transactions()).total]).toEqual([payments + 1, total + 2]);
   });
 
-  it('keeps to the fee limit if a node on the way raises its fee after the preview', SLOW, async () => {
+  it('keeps to the fee limit if a node on the way raises its fee after the preview', async () => {
     const before = await paid();
     await submits(visitor, 'Send', { To: await invoiceOf(20_000_000n), 'Fee limit in sat': '4' });
     await visitor.sees('Total, at most');
@@ -180,7 +179,7 @@ describeInBrowser('spending from the dashboard', () => {
     expect(await paid()).toBe(before);
   });
 
-  it('withdraws no more than was confirmed, although coins arrive and feerates rise', SLOW, async () => {
+  it('withdraws no more than was confirmed, although coins arrive and feerates rise', async () => {
     await mesh.mine(1);
     await visitor.goTo('#/wallet');
     await visitor.clicks('button', 'Withdraw');
@@ -202,7 +201,7 @@ describeInBrowser('spending from the dashboard', () => {
     expect((await alice.transactions({ limit: 1 })).transactions).toMatchObject([{ outSat, feeSat }]);
   });
 
-  it('offers to send, open and close on the mesh, with nothing selected', SLOW, async () => {
+  it('offers to send, open and close on the mesh, with nothing selected', async () => {
     await visitor.goTo('#/mesh');
     await visitor.clicks('button', 'Close a channel');
     const buttons = await visitor.page.locator('.mesh-actions > button').allTextContents();

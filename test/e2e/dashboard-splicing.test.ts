@@ -20,7 +20,7 @@ describeInBrowser('splicing from the dashboard', () => {
     await mesh?.stop();
   });
 
-  it('shows each fee first, the pending splice, and the former funding', { timeout: 90_000 }, async () => {
+  it('shows each fee first, the pending splice, and the former funding', async () => {
     const alice = mesh.node('alice');
     const channel = () => alice.channel({ channel: 'bob' });
     const { channelId } = await channel();

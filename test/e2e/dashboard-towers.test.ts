@@ -22,7 +22,6 @@ const edges = Array.from({ length: numNodes - 1 }, (_, opener) => ({
   accepter: opener + 1,
   capacitySat: 10_000_000n,
 }));
-const SLOW = { timeout: 180_000 };
 
 describeInBrowser('the dashboard of a cluster with a tower', () => {
   let cluster: TestCluster;
@@ -42,7 +41,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     browser = await startBrowser();
     visitor = await Visitor.open(browser, dashboard.link, { calm: true });
     visitor.page.setDefaultTimeout(60_000);
-  }, 240_000);
+  });
   afterEach(() => expect(visitor.offences).toEqual([]));
   afterAll(async () => {
     await browser?.close();
@@ -51,7 +50,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     rmSync(logs, { recursive: true, force: true });
   });
 
-  it('says that a node and its channel are covered, and checks the tower', SLOW, async () => {
+  it('says that a node and its channel are covered, and checks the tower', async () => {
     const [alice, bob] = cluster.nodes;
     await alice!.client.keysend({ nodeId: bob!.id, amountMsat: 1_000_000n });
     await visitor.goTo('#/@bob/overview');
@@ -64,7 +63,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     expect(await visitor.page.locator('.page-head .badge').textContent()).toBe('open for payments');
   });
 
-  it('says by itself that the cover is gone with the tower, and back with it', SLOW, async () => {
+  it('says by itself that the cover is gone with the tower, and back with it', async () => {
     await visitor.goTo('#/overview');
     await visitor.page.getByRole('region', { name: 'Tower' }).getByRole('button', { name: 'Kill' }).click();
     await visitor.goTo('#/@bob/overview');
@@ -76,7 +75,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.sees(/^Watched by attic, /);
   });
 
-  it("shows each step of a cheat, the tower's breach, and the penalty at the victim", SLOW, async () => {
+  it("shows each step of a cheat, the tower's breach, and the penalty at the victim", async () => {
     await visitor.goTo('#/mesh');
     await visitor.find('img', `The mesh: ${numNodes} nodes, ${edges.length} channels, and a tower`).waitFor();
     await unfold(visitor.page, 'Find');
@@ -102,7 +101,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     expect(cluster.failed).toEqual([]);
   });
 
-  it('does not warn of a force close once the unverified channel is closing on chain', SLOW, async () => {
+  it('does not warn of a force close once the unverified channel is closing on chain', async () => {
     // Whether the killed victim's state is still unverified depends on a race between the tower and the chain.
     await visitor.page.route(/\/channels\/\w+$/, async (route) => {
       const response = await route.fetch();
@@ -115,7 +114,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.page.unrouteAll({ behavior: 'wait' });
   });
 
-  it('shows the tower’s guests in the tower’s own `runnel dashboard`', SLOW, async () => {
+  it('shows the tower’s guests in the tower’s own `runnel dashboard`', async () => {
     const args = [programPath('runnel'), '--datadir', cluster.tower!.options.dataDir, 'dashboard'];
     const owner = await Visitor.open(browser, execFileSync(process.execPath, args, { encoding: 'utf8' }).trim());
     await owner.seesHeading('Watchtower clients');

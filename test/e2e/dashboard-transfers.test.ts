@@ -7,7 +7,7 @@ import { LINE } from '../harness/mesh/test-meshes.ts';
 import { expectSound } from '../harness/owner.ts';
 
 describeInBrowser('a rebalance over a channel with a discount', () => {
-  it('is apart from the payments in the dashboard', { timeout: 90_000 }, async () => {
+  it('is apart from the payments in the dashboard', async () => {
     const topology = topologyOf({ channels: [...LINE, ['carol', 'alice']] });
     const { mesh } = await startInProcess(topology, { seed: 'transfers', date: 'today' });
     onTestFinished(() => mesh.stop());

@@ -23,7 +23,6 @@ const HOSTILE = '<img src=x onerror=alert(1)>\u202e"><script>alert(2)</script>\u
 const BUILT = join(import.meta.dirname, '../../dist/dashboard/index.html');
 const FIRST_VIEW_BYTES = 200_000;
 /** A busy machine answers late. */
-const WAITING = { timeout: 20_000 };
 
 /** An example's answer with some of it changed, in the form in which it goes over the wire. */
 function answer<Name extends MethodName>(
@@ -148,8 +147,6 @@ const places: readonly (readonly [hash: string, heading: RegExp])[] = [
   ['#/chart/htlc', /^HTLC$/],
 ];
 
-const TOUR = { timeout: places.length * 2_500 };
-
 describeInBrowser("a node's dashboard", () => {
   let browser: Browser;
   let fake: FakeNode;
@@ -233,7 +230,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.sees('enter the token');
   });
 
-  it('shows all that strangers have written as text, and loads nothing from elsewhere', TOUR, async () => {
+  it('shows all that strangers have written as text, and loads nothing from elsewhere', async () => {
     await open();
     for (const [hash, heading] of places) {
       await visitor.goTo(hash);
@@ -259,26 +256,22 @@ describeInBrowser("a node's dashboard", () => {
   it.each([
     ['light', 'all'],
     ['dark', 'contrast'],
-  ] as const)(
-    'has nothing for axe to find, %s (%s)',
-    async (theme, rules) => {
-      await open({ theme, calm: true });
-      for (const [hash, heading] of places) {
-        await visitor.goTo(hash);
-        await visitor.seesHeading(heading);
-        expect(await visitor.accessibilityProblems(rules), hash).toEqual([]);
-      }
-      await visitor.goTo('#/overview');
-      await visitor.clicks('button', 'Send');
-      expect(await visitor.accessibilityProblems(rules), 'a dialog').toEqual([]);
-      await visitor.press('Escape');
-      await visitor.clicks('button', 'Sign out');
-      expect(await visitor.accessibilityProblems(rules), 'the form for the token').toEqual([]);
-    },
-    places.length * 10_000,
-  );
+  ] as const)('has nothing for axe to find, %s (%s)', async (theme, rules) => {
+    await open({ theme, calm: true });
+    for (const [hash, heading] of places) {
+      await visitor.goTo(hash);
+      await visitor.seesHeading(heading);
+      expect(await visitor.accessibilityProblems(rules), hash).toEqual([]);
+    }
+    await visitor.goTo('#/overview');
+    await visitor.clicks('button', 'Send');
+    expect(await visitor.accessibilityProblems(rules), 'a dialog').toEqual([]);
+    await visitor.press('Escape');
+    await visitor.clicks('button', 'Sign out');
+    expect(await visitor.accessibilityProblems(rules), 'the form for the token').toEqual([]);
+  });
 
-  it('has nothing that is wider than the page, down to 360 pixels', TOUR, async () => {
+  it('has nothing that is wider than the page, down to 360 pixels', async () => {
     await open();
     for (const [hash, heading] of places) {
       await visitor.goTo(hash);
@@ -357,7 +350,7 @@ describeInBrowser("a node's dashboard", () => {
     await unfold(visitor.page, 'Find');
     await visitor.find('option', /this node/).focus();
     await visitor.press('ArrowDown');
-    await expect.poll(() => visitor.place, WAITING).toMatch(/node=0[23]/);
+    await expect.poll(() => visitor.place).toMatch(/node=0[23]/);
     await visitor.goTo('#/chart/htlc');
     await visitor.find('button', 'No HTLC').focus();
     await visitor.press('ArrowDown');
@@ -487,10 +480,10 @@ describeInBrowser("a node's dashboard", () => {
     await open();
     await visitor.sees('live');
     const asked = (): number => fake.calls.filter(({ name }) => name === 'overview').length;
-    await expect.poll(asked, WAITING).toBeGreaterThan(0);
+    await expect.poll(asked).toBeGreaterThan(0);
     const before = asked();
     fake.events.publish({ type: 'block', timeMs: 1, height: 110, hash: 'ab'.repeat(32) });
-    await expect.poll(asked, WAITING).toBeGreaterThan(before);
+    await expect.poll(asked).toBeGreaterThan(before);
     const { port } = server;
     await server.close();
     await visitor.sees('The connection is lost');

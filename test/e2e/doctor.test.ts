@@ -20,7 +20,6 @@ import { compilePrograms } from '../harness/cluster/programs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'runnel-doctor-'));
 const programs: RunningProgram[] = [];
-const SLOW = { timeout: 120_000 };
 
 beforeAll(compilePrograms, 300_000);
 afterEach(async () => {
@@ -90,7 +89,7 @@ const finds = (where: Parameters<typeof doctor>[0], exit: number, expected: Part
       ...Object.fromEntries(Object.entries(expected).map(([name, each]) => [name, expect.stringMatching(each)])),
     });
 
-describe('a daemon that runs', SLOW, () => {
+describe('a daemon that runs', () => {
   it('is told of a damaged backup, a lost seed and a chain that went away, also after it has crashed', async () => {
     const chain = await startChain();
     const dataDir = configure(chain.rpc);
@@ -186,7 +185,7 @@ describe('a daemon that runs', SLOW, () => {
   });
 });
 
-describe('a daemon that does not run', SLOW, () => {
+describe('a daemon that does not run', () => {
   it('is told what keeps it from starting', async () => {
     await finds(join(folder, 'none'), 3, { node: /there is no node.*runnel init/ });
     await finds(configure('aliass = "me"'), 3, { node: /cannot start: aliass .*no such key/, disk: /free/ });
@@ -215,7 +214,7 @@ describe('a daemon that does not run', SLOW, () => {
   });
 });
 
-it('a node with channels is told of its liquidity, towers, fee reserve and peers', SLOW, async () => {
+it('a node with channels is told of its liquidity, towers, fee reserve and peers', async () => {
   const mesh = await startMesh({ seed: 'doctor', nodes: ['alice', 'bob'] });
   try {
     const [alice, bob] = [mesh.alice, mesh.bob].map(({ url, token }) => ({ RUNNEL_HOST: url, RUNNEL_TOKEN: token }));

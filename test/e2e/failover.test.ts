@@ -19,13 +19,13 @@ import { hasPgBouncer, hasPostgres, startPgBouncer } from '../harness/postgres/p
 
 const WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%WITH moved%'";
 
-describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in PostgreSQL', { timeout: 180_000 }, () => {
+describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in PostgreSQL', () => {
   const site = new Site();
   let one: Machine;
 
   beforeAll(async () => {
     one = await site.setUp();
-  }, 180_000);
+  });
   afterAll(() => site.tearDown());
   afterEach(async ({ task }) => {
     await site.stopTraffic();

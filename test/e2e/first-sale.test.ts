@@ -96,4 +96,4 @@ it("a new shop's first sale is paid in full, costs what the docs say, and leaves
   expect(await ask('shop doctor')).toMatchObject({ status: 'warning' });
   await ask('shop cluster faucet shop 10000');
   await patiently(async () => expect((await ask('shop overview')).alarms).toEqual([]));
-}, 400_000);
+});

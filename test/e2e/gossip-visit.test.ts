@@ -10,7 +10,7 @@ import { startTestCluster } from '../harness/cluster/programs.ts';
 
 const hostOf = ({ id, options }: NodeProcess) => ({ id, port: options.lightningPort! });
 
-it('visits bring a channel to a node without peers, and leave no peer behind', { timeout: 180_000 }, async () => {
+it('visits bring a channel to a node without peers, and leave no peer behind', async () => {
   const cluster = await startTestCluster(3, [{ opener: 0, accepter: 1, capacitySat: 1_000_000n }]);
   onTestFinished(() => cluster.stop());
   const [alice, bob, carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
@@ -28,7 +28,7 @@ it('visits bring a channel to a node without peers, and leave no peer behind', {
   await expect(fetchGossip({ ...hostOf(alice), id: bob.id }, [])).rejects.toBeInstanceOf(NetworkError);
 });
 
-it('a visit gives up on a host that says nothing, and hangs up', { timeout: 60_000 }, async () => {
+it('a visit gives up on a host that says nothing, and hangs up', async () => {
   const server = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const host = { id: hexOf(signerOf('alice').node.nodeId), port: (server.address() as AddressInfo).port };

@@ -25,7 +25,7 @@ const script = `
   for (const path of process.argv.slice(1)) await import('runnel' + path.slice(1));
   console.log(JSON.stringify([...state()].filter(([name, value]) => !Object.is(before.get(name), value)).map(([name]) => name)));`;
 
-it('importing the exports of the package patches nothing in an app', { timeout: 600_000 }, () => {
+it('importing the exports of the package patches nothing in an app', () => {
   compilePrograms();
   const args = ['--no-warnings', '--input-type=module', '-e', script, ...Object.keys(manifest.exports)];
   const changed = JSON.parse(execFileSync(oldestNode, args, { cwd: repo, encoding: 'utf8' })) as string[];

@@ -17,7 +17,7 @@ it.each([
   ['Ctrl+D at the first question', CTRL_D, 0],
   ['Ctrl+C at the passphrase', CTRL_C, 3],
   ['Ctrl+C while the words are shown', CTRL_C, 4],
-])('`runnel init` in a terminal leaves nothing behind after %s', { timeout: 120_000 }, async (_name, key, answered) => {
+])('`runnel init` in a terminal leaves nothing behind after %s', async (_name, key, answered) => {
   const command = `exec ${shellWord(process.execPath)} ${shellWord(programPath('runnel'))} init`;
   const terminal = new Terminal(command, { cwd: folder, env: { PATH: process.env.PATH, HOME: folder } });
   for (const prompt of PROMPTS.slice(0, answered)) await terminal.answer(prompt, '');

@@ -12,7 +12,6 @@ import { askedSeed, effort } from '../harness/effort.ts';
 
 /** `RUNNEL_CASES=…` for more, `RUNNEL_SEED=…` for other moments. */
 const KILLS = effort({ usual: 4, thorough: 20 });
-const TIMEOUT_MS = 400_000;
 const seed = askedSeed ?? '1';
 
 const edges: readonly Edge[] = [
@@ -28,53 +27,51 @@ let carol: NodeProcess;
 beforeAll(async () => {
   cluster = await startTestCluster(3, edges);
   [alice, bob, carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
-}, TIMEOUT_MS);
+});
 afterAll(() => cluster?.stop());
 
 describe('a forwarding node that is killed while payments flow through it', () => {
-  it(
-    `and restarted, ${KILLS} times over: each payment ends alike on both ends, no msat is lost, no channel closes`,
-    async ({ annotate }) => {
-      const before = await takeSnapshot(cluster);
-      const height = await cluster.chain.height();
-      const random = new HashSeeded(`${seed} kills`);
-      const traffic = new Traffic(alice, carol, seed);
-      traffic.start();
-      let caught = 0;
-      for (const kill of range(0, KILLS)) {
-        // Every fourth kill or so comes while the channels are still being reestablished after the one before.
-        if (kill === 0 || random.below(4) > 0) await flow(traffic, kill);
-        await sleep(random.below(400));
-        caught += traffic.inFlight;
-        await bob.process.kill();
-        await bob.restart();
-      }
-      await waitForChannels(cluster, edges);
-      await traffic.stop();
-      const after = await takeSnapshot(cluster);
+  it(`and restarted, ${KILLS} times over: each payment ends alike on both ends, no msat is lost, no channel closes`, async ({
+    annotate,
+  }) => {
+    const before = await takeSnapshot(cluster);
+    const height = await cluster.chain.height();
+    const random = new HashSeeded(`${seed} kills`);
+    const traffic = new Traffic(alice, carol, seed);
+    traffic.start();
+    let caught = 0;
+    for (const kill of range(0, KILLS)) {
+      // Every fourth kill or so comes while the channels are still being reestablished after the one before.
+      if (kill === 0 || random.below(4) > 0) await flow(traffic, kill);
+      await sleep(random.below(400));
+      caught += traffic.inFlight;
+      await bob.process.kill();
+      await bob.restart();
+    }
+    await waitForChannels(cluster, edges);
+    await traffic.stop();
+    const after = await takeSnapshot(cluster);
 
-      const outcomes = await traffic.outcomes();
-      const paid = outcomes.filter(({ isPaid }) => isPaid);
-      await annotate(
-        `${outcomes.length} payments tried, ${paid.length} arrived; ${KILLS} kills caught ${caught} in flight`,
-      );
-      expect(caught).toBeGreaterThan(KILLS);
-      expect(outcomes.filter(({ isPaid, isReceived }) => isPaid !== isReceived)).toEqual([]);
-      expect(paid.length).toBeGreaterThan(KILLS);
+    const outcomes = await traffic.outcomes();
+    const paid = outcomes.filter(({ isPaid }) => isPaid);
+    await annotate(
+      `${outcomes.length} payments tried, ${paid.length} arrived; ${KILLS} kills caught ${caught} in flight`,
+    );
+    expect(caught).toBeGreaterThan(KILLS);
+    expect(outcomes.filter(({ isPaid, isReceived }) => isPaid !== isReceived)).toEqual([]);
+    expect(paid.length).toBeGreaterThan(KILLS);
 
-      // What each gained in its channels, to the msat.
-      const gains = after.map((node, index) => channelBalance(node) - channelBalance(before[index]!));
-      expect(gains).toEqual(expectedGains(outcomes, cluster.nodes, bob));
+    // What each gained in its channels, to the msat.
+    const gains = after.map((node, index) => channelBalance(node) - channelBalance(before[index]!));
+    expect(gains).toEqual(expectedGains(outcomes, cluster.nodes, bob));
 
-      const channelsOf = (snapshot: typeof after): string[] =>
-        snapshot.flatMap(({ channels }) => channels.map(({ channelId }) => channelId));
-      expect(channelsOf(after)).toEqual(channelsOf(before));
-      expect(await cluster.chain.mempool()).toEqual([]);
-      expect(await cluster.chain.height()).toBe(height);
-      expect(cluster.failed).toEqual([]);
-    },
-    TIMEOUT_MS,
-  );
+    const channelsOf = (snapshot: typeof after): string[] =>
+      snapshot.flatMap(({ channels }) => channels.map(({ channelId }) => channelId));
+    expect(channelsOf(after)).toEqual(channelsOf(before));
+    expect(await cluster.chain.mempool()).toEqual([]);
+    expect(await cluster.chain.height()).toBe(height);
+    expect(cluster.failed).toEqual([]);
+  });
 });
 
 async function flow(traffic: Traffic, kill: number): Promise<void> {

@@ -32,7 +32,7 @@ function usePeers(count: number) {
     });
     made.chain.start();
     await made.chain.ready();
-  }, 120_000);
+  });
   afterAll(async () => {
     made.chain.stop();
     await Promise.all(made.nodes.map((node) => node.stop()));
@@ -40,12 +40,12 @@ function usePeers(count: number) {
   return made;
 }
 
-describe.skipIf(bitcoind === undefined)('the light chain with one bitcoind', { timeout: 120_000 }, () => {
+describe.skipIf(bitcoind === undefined)('the light chain with one bitcoind', () => {
   const made = usePeers(1);
   chainCompliance(() => ({ chain: made.chain, node: made.nodes[0]!.rpc }), { isLight: true });
 });
 
-describe.skipIf(bitcoind === undefined)('the light chain with two bitcoinds', { timeout: 120_000 }, () => {
+describe.skipIf(bitcoind === undefined)('the light chain with two bitcoinds', () => {
   const made = usePeers(2);
   const [miner, watched] = [new Key(1), new Key(2)];
   const call = (method: string, ...params: unknown[]) => made.nodes[0]!.rpc.call(method, params);

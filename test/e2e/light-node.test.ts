@@ -11,7 +11,7 @@ import { compilePrograms } from '../harness/cluster/programs.ts';
 const until = <T>(assertion: () => T) => vi.waitFor(assertion, { timeout: 60_000, interval: 100 });
 
 describe.skipIf(bitcoind === undefined)('light nodes', () => {
-  it('open a channel and pay, and one that slept for 500 blocks takes the penalty', { timeout: 400_000 }, async () => {
+  it('open a channel and pay, and one that slept for 500 blocks takes the penalty', async () => {
     compilePrograms();
     const { nodes, addresses } = await startBitcoinPeers(2);
     const miner = nodes[0]!;

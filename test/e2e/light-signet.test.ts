@@ -64,7 +64,7 @@ function mineSigned(genesisHash: string, key: Key): Block {
 }
 
 describe.skipIf(bitcoind === undefined)('a signet', () => {
-  it('has the blocks that bitcoind accepts, and none without their signature', { timeout: 240_000 }, async () => {
+  it('has the blocks that bitcoind accepts, and none without their signature', async () => {
     compilePrograms();
     const [port = 0] = await freePorts(1);
     const args = [`-signetchallenge=${hexOf(challenge)}`, '-listen=1', `-bind=127.0.0.1:${port}`, '-listenonion=0'];

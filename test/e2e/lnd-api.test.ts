@@ -14,7 +14,6 @@ import { compilePrograms } from '../harness/cluster/programs.ts';
 import { LndClient } from '../harness/lnd-api/client.ts';
 
 const { getInfo, addInvoice, listChannels } = Lightning.method;
-const SLOW = { timeout: 120_000 };
 
 let mesh: TestMesh;
 let dataDir: string;
@@ -27,7 +26,7 @@ beforeAll(async () => {
   });
   mesh = await processMesh(host);
   dataDir = host.state.dataDir('alice');
-}, 600_000);
+});
 afterAll(() => mesh?.stop());
 
 const fileOf = (kind: string): string => join(dataDir, 'lnd/data/chain/bitcoin/regtest', `${kind}.macaroon`);
@@ -36,7 +35,7 @@ const clientOf = (kind: string): LndClient =>
 const runnel = (...args: string[]): string =>
   execFileSync(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args], { encoding: 'utf8' });
 
-it("writes lnd's folder, whose three macaroons have their own rights", SLOW, async () => {
+it("writes lnd's folder, whose three macaroons have their own rights", async () => {
   const { socket, rest, cert } = mesh.node('alice').lnd;
   expect(JSON.parse(readFileSync(join(dataDir, 'lnd/endpoints.json'), 'utf8'))).toEqual({ grpc: socket, rest });
   expect([socket, rest]).toEqual([
@@ -64,24 +63,20 @@ it("writes lnd's folder, whose three macaroons have their own rights", SLOW, asy
   expect((await clientOf('readonly').rest('GET /v1/getinfo')).json.alias).toBe('alice');
 });
 
-it(
-  'keeps the access through a restart and a revert, and replaces a revoked macaroon at the next start',
-  SLOW,
-  async () => {
-    const access = mesh.node('alice').lnd;
-    await mesh.revert(await mesh.snapshot());
-    expect(mesh.node('alice').lnd).toEqual(access);
-    const leaked = clientOf('invoice');
-    expect(runnel('token', 'list')).toMatch(/lnd-admin +full access/);
-    runnel('token', 'revoke', 'lnd-invoice');
-    await mesh.restart('alice');
-    expect(mesh.node('alice').lnd).toEqual(access);
-    await expect(leaked.call(addInvoice)).rejects.toThrow('was revoked');
-    await Promise.all([clientOf('invoice').call(addInvoice), new LndClient(access).call(getInfo)]);
-  },
-);
+it('keeps the access through a restart and a revert, and replaces a revoked macaroon at the next start', async () => {
+  const access = mesh.node('alice').lnd;
+  await mesh.revert(await mesh.snapshot());
+  expect(mesh.node('alice').lnd).toEqual(access);
+  const leaked = clientOf('invoice');
+  expect(runnel('token', 'list')).toMatch(/lnd-admin +full access/);
+  runnel('token', 'revoke', 'lnd-invoice');
+  await mesh.restart('alice');
+  expect(mesh.node('alice').lnd).toEqual(access);
+  await expect(leaked.call(addInvoice)).rejects.toThrow('was revoked');
+  await Promise.all([clientOf('invoice').call(addInvoice), new LndClient(access).call(getInfo)]);
+});
 
-it('`runnel lnd create` prints a link and a QR code', SLOW, async () => {
+it('`runnel lnd create` prints a link and a QR code', async () => {
   const text = runnel('lnd', 'create', 'phone', '--budget-sat', '10000', '--per', 'day', '--qr');
   expect(text).toMatch(/may see all transactions and receive and spend 10\s000 sat per day/);
   expect(text).toMatch(/[▀▄█]{3}/);
@@ -110,7 +105,7 @@ it("a daemon loads lnd's definitions and servers only if a port is on", () => {
 });
 
 describeInBrowser('the dashboard', () => {
-  it("shows a node's connection details in each form", SLOW, async () => {
+  it("shows a node's connection details in each form", async () => {
     const browser = await startBrowser();
     try {
       const visitor = await Visitor.open(browser, mesh.dashboard!, { calm: true });

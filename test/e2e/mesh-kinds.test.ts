@@ -1,5 +1,4 @@
 /** Makes the same calls on a mesh in one process and on meshes of processes. */
-// @module-tag slowest
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { get } from 'node:http';
@@ -35,7 +34,7 @@ async function pay(payer: TestNode, payee: TestNode, amountMsat: bigint): Promis
 }
 
 for (const { kind, options, runs } of kinds) {
-  describe.runIf(runs)(`a mesh ${kind}`, { timeout: 180_000 }, () => {
+  describe.runIf(runs)(`a mesh ${kind}`, () => {
     const isBitcoind = 'chain' in options;
     let mesh: MeshWith<'alice' | 'bob'>;
     let folder: string;
@@ -44,7 +43,7 @@ for (const { kind, options, runs } of kinds) {
       compilePrograms();
       folder = mkdtempSync(join(tmpdir(), 'mesh-kinds-'));
       mesh = await startMesh({ channels: [['alice', 'bob', 1_000_000n]], ...options });
-    }, 180_000);
+    });
 
     afterAll(async () => {
       await mesh.stop();

@@ -1,4 +1,3 @@
-// @module-tag slowest
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';

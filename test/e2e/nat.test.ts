@@ -10,7 +10,6 @@ describeBehindNat('two nodes behind two NATs', () => {
 
   it.skipIf(bitcoind === undefined)(
     'find each other by id, open a channel, and pay again after their relay has restarted',
-    { timeout: 600_000 },
     async () => {
       const internet = await Internet.create();
       const [server, home, office] = await Promise.all([internet.server(), internet.laptop(), internet.laptop()]);

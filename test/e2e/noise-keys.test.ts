@@ -9,18 +9,14 @@ import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.t
 const KEYS = 40_000;
 const FROZEN_AFTER_MS = 120_000;
 
-it(
-  'makes the keys of many handshakes while garbage is collected, and does not freeze',
-  async () => {
-    compilePrograms();
-    const program = `
+it('makes the keys of many handshakes while garbage is collected, and does not freeze', async () => {
+  compilePrograms();
+  const program = `
       import { noiseCrypto } from '${pathToFileURL(join(repo, 'dist/src/adapters/libp2p/noise-crypto.js')).href}';
       let made = 0;
       for (; made < ${KEYS}; made++) noiseCrypto.generateX25519KeyPair();
       console.log(made);`;
-    const args = ['--max-semi-space-size=1', '--input-type=module', '--eval', program];
-    const options = { timeout: FROZEN_AFTER_MS, killSignal: 'SIGKILL' } as const;
-    expect((await promisify(execFile)(oldestNode, args, options)).stdout.trim()).toBe(String(KEYS));
-  },
-  3 * FROZEN_AFTER_MS,
-);
+  const args = ['--max-semi-space-size=1', '--input-type=module', '--eval', program];
+  const options = { timeout: FROZEN_AFTER_MS, killSignal: 'SIGKILL' } as const;
+  expect((await promisify(execFile)(oldestNode, args, options)).stdout.trim()).toBe(String(KEYS));
+});

@@ -22,7 +22,6 @@ import { paywall } from '../../src/sdk/paywall/paywall.ts';
 import { chainKind, compilePrograms, repo } from '../harness/cluster/programs.ts';
 import { startReceiver } from '../harness/webhook-receiver.ts';
 
-const TIMEOUT_MS = 180_000;
 const patiently = { timeout: 60_000 };
 const run = promisify(execFile);
 
@@ -41,7 +40,7 @@ beforeAll(async () => {
   const [p2pPort] = await freePorts(1);
   chain = await ChainProcess.start(group, { kind: chainKind, folder: join(folder, 'chain'), logPath, p2pPort });
   await chain.mine(1);
-}, 600_000);
+});
 afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
   await Promise.allSettled(nodes.map((node) => node.close()));
@@ -89,12 +88,12 @@ const app = (source: string) =>
 const runnel = (dataDir: string, ...args: string[]) =>
   run(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args]);
 
-describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
+describe('a node in this process', () => {
   const rateOf = async (currency: string) =>
     currency === 'USD' ? { rate: 80_000, time: new Date() } : Promise.reject(new Error('no market'));
   const rates = { sources: [rateOf] };
   let node: EmbeddedNode;
-  beforeAll(async () => void (node = await open('first', { alias: 'from an option', rates })), TIMEOUT_MS);
+  beforeAll(async () => void (node = await open('first', { alias: 'from an option', rates })));
 
   it('converts prices by a function of the app, and passes its failure on', async () => {
     expect(await node.rate({ currency: 'usd' })).toMatchObject({ rate: '80000.00', source: 'function' });
@@ -190,7 +189,7 @@ describe('a node in this process', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-describe('opening', { timeout: TIMEOUT_MS }, () => {
+describe('opening', () => {
   it.each<[object, string | RegExp]>([
     [{ dataDir: undefined }, 'dataDir: expected a path'],
     [{ passphrase: '' }, 'passphrase: expected text that is not empty'],
@@ -284,7 +283,7 @@ describe('opening', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-describe('an app', { timeout: TIMEOUT_MS }, () => {
+describe('an app', () => {
   beforeAll(() => void dataDirOf('quiet'));
 
   it('is left as it was, hears nothing, and ends after `close`', async () => {
@@ -335,7 +334,7 @@ describe('an app', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-describe('the example shop in one process', { timeout: TIMEOUT_MS }, () => {
+describe('the example shop in one process', () => {
   let buyer: EmbeddedNode;
   let shop: Awaited<ReturnType<typeof startShop>>;
 
@@ -378,7 +377,7 @@ describe('the example shop in one process', { timeout: TIMEOUT_MS }, () => {
     await buyer.open({ nodeId: (await shop.client.getinfo()).nodeId, amountSat: 1_000_000n });
     await vi.waitFor(async () => expect(await chain.mempool()).toHaveLength(1), patiently);
     await chain.mine(3);
-  }, TIMEOUT_MS);
+  });
 
   it('sells to a payer with a node of its own, and serves `runnel` and the dashboard', async () => {
     await buy();

@@ -74,7 +74,7 @@ async function startShop() {
 }
 
 describeWithNginx("a node's own Lightning address", () => {
-  it("is paid by Alby's library and by Runnel, and shows nothing of the API", { timeout: 300_000 }, async () => {
+  it("is paid by Alby's library and by Runnel, and shows nothing of the API", async () => {
     const { payer, payee, host, fetchShop } = await startShop();
     const { fetch: usual } = globalThis;
     vi.stubGlobal('fetch', (url: string, init?: RequestInit) =>

@@ -16,8 +16,6 @@ import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.t
 import { effort } from '../harness/effort.ts';
 import { failingTests, typed, withBug, writeHundredTests, writeIn } from '../harness/example-shop.ts';
 
-const TIMEOUT_MS = 600_000;
-
 /** Paths with spaces and quotes are ordinary ones. */
 let folder: string;
 let tarball: string;
@@ -63,35 +61,31 @@ beforeAll(async () => {
   const said = await npm(repo, 'pack', '--pack-destination', folder);
   // npm first shows what it runs, then the name of the file.
   tarball = at(said.trimEnd().split('\n').at(-1)!);
-}, TIMEOUT_MS);
+});
 afterAll(() => {
   vi.unstubAllEnvs();
   if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
-}, TIMEOUT_MS);
+});
 
 describe('the package', () => {
-  it(
-    'has the same files from the last commit as from `npm pack`, without sources',
-    { timeout: TIMEOUT_MS, tags: 'slowest' },
-    async () => {
-      const [fromFile, fromGit] = [await projectFromFile(), await projectWith('from git', `git+file://${repo}`)];
-      expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
-      expect(filesOf(fromFile)).toEqual(
-        expect.arrayContaining([
-          'dist/dashboard/index.html',
-          'dist/dashboard/LICENSES.txt',
-          'dist/viewer/LICENSES.txt',
-          'dist/programs/LICENSES.txt',
-          'dist/src/sdk/client/client.d.ts',
-        ]),
-      );
-      const needless = /^(src|test|scripts|dist\/src\/cli)\b|\.map$|^dist.*(?<!\.d)\.ts$/;
-      expect(filesOf(fromFile).filter((path) => needless.test(path))).toEqual([]);
-      expect(await run(fromGit, 'npx', 'runnel', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
-    },
-  );
+  it('has the same files from the last commit as from `npm pack`, without sources', { tags: 'extra' }, async () => {
+    const [fromFile, fromGit] = [await projectFromFile(), await projectWith('from git', `git+file://${repo}`)];
+    expect(filesOf(fromGit)).toEqual(filesOf(fromFile));
+    expect(filesOf(fromFile)).toEqual(
+      expect.arrayContaining([
+        'dist/dashboard/index.html',
+        'dist/dashboard/LICENSES.txt',
+        'dist/viewer/LICENSES.txt',
+        'dist/programs/LICENSES.txt',
+        'dist/src/sdk/client/client.d.ts',
+      ]),
+    );
+    const needless = /^(src|test|scripts|dist\/src\/cli)\b|\.map$|^dist.*(?<!\.d)\.ts$/;
+    expect(filesOf(fromFile).filter((path) => needless.test(path))).toEqual([]);
+    expect(await run(fromGit, 'npx', 'runnel', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
+  });
 
-  it('lists the packages of every bundle in a CycloneDX file', { timeout: TIMEOUT_MS }, async () => {
+  it('lists the packages of every bundle in a CycloneDX file', async () => {
     const project = await projectFromFile();
     const read = (path: string): string => readFileSync(packageIn(project, path), 'utf8');
     type Component = { name: string; version: string; purl: string; properties: { value: string }[] };
@@ -124,7 +118,7 @@ describe('the package', () => {
       expect(inBundle(bundle), bundle).toContainEqual(expect.objectContaining({ name }));
   });
 
-  it('has every file that its README and its other pages link to or show', { timeout: TIMEOUT_MS }, async () => {
+  it('has every file that its README and its other pages link to or show', async () => {
     const project = await projectFromFile();
     const pages = filesOf(project).filter((path) => path.endsWith('.md'));
     const targets = pages.flatMap((page) => {
@@ -135,22 +129,18 @@ describe('the package', () => {
     expect(targets.filter((path) => !existsSync(packageIn(project, path)))).toEqual([]);
   });
 
-  it(
-    'loads each export, and the thread that checks signatures, with the installed packages alone',
-    async () => {
-      const project = await projectFromFile();
-      // vitest is the project's own choice. The example shop has it.
-      const names = Object.keys(manifest.exports)
-        .filter((path) => path !== './vitest')
-        .map((path) => join('runnel', path));
-      const worker = './node_modules/runnel/dist/src/adapters/threads/signature-worker.js';
-      const script = `for (const name of process.argv.slice(1)) await import(name); console.log('loaded');`;
-      expect(await run(project, oldestNode, '--input-type=module', '-e', script, ...names, worker)).toBe('loaded\n');
-    },
-    TIMEOUT_MS,
-  );
+  it('loads each export, and the thread that checks signatures, with the installed packages alone', async () => {
+    const project = await projectFromFile();
+    // vitest is the project's own choice. The example shop has it.
+    const names = Object.keys(manifest.exports)
+      .filter((path) => path !== './vitest')
+      .map((path) => join('runnel', path));
+    const worker = './node_modules/runnel/dist/src/adapters/threads/signature-worker.js';
+    const script = `for (const name of process.argv.slice(1)) await import(name); console.log('loaded');`;
+    expect(await run(project, oldestNode, '--input-type=module', '-e', script, ...names, worker)).toBe('loaded\n');
+  });
 
-  it('has types that hold in a project of its own', { timeout: TIMEOUT_MS }, async () => {
+  it('has types that hold in a project of its own', async () => {
     const project = await projectFromFile();
     writeFileSync(
       join(project, 'typed.ts'),
@@ -190,7 +180,7 @@ describe('the package', () => {
     await check('shop.ts', '--types', 'node', '--module', 'nodenext', 'one-process.ts');
   });
 
-  it('runs a cluster, pays, draws and audits from any folder', { timeout: TIMEOUT_MS }, async () => {
+  it('runs a cluster, pays, draws and audits from any folder', async () => {
     await npm(folder, 'install', '--global', '--prefix', at('machine'), tarball);
     const runnel = at('machine/bin/runnel');
     const cluster = spawn(
@@ -273,36 +263,32 @@ describe('the package', () => {
 const noNamespace = obstacle();
 
 describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespace ? ` (${noNamespace})` : ''}`, () => {
-  it(
-    'finds its peers, pays and is paid, and pays after a night and after two weeks',
-    { timeout: TIMEOUT_MS, tags: 'slowest' },
-    async () => {
-      const program = packageIn(await projectFromFile());
-      const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };
-      const steps: string[] = [];
-      onTestFailed(() => void process.stderr.write(`${steps.join('\n')}\n`));
-      const report = await rehearse(repo, plan, (step) => steps.push(step), oldestNode);
+  it('finds its peers, pays and is paid, and pays after a night and after two weeks', { tags: 'extra' }, async () => {
+    const program = packageIn(await projectFromFile());
+    const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };
+    const steps: string[] = [];
+    onTestFailed(() => void process.stderr.write(`${steps.join('\n')}\n`));
+    const report = await rehearse(repo, plan, (step) => steps.push(step), oldestNode);
 
-      expect(report.bitcoinPeers).toEqual(['deaf', 'fork', 'honest', 'knots', 'pruned', 'silent', 'slow', 'stalled']);
-      expect(report.gossipPeers).toEqual(['lnd', 'lnd', 'ldk']);
-      // One made-up channel has a bad signature, and the real nodes have two channels.
-      const numChannels = plan.numChannels - 1 + 2;
-      expect(report.firstSync).toMatchObject({ numChannels, numOutdated: 0 });
-      const paid = { route: ['hub', 'middle', 'shop'], failures: [] };
-      expect(report.payments).toEqual({
-        first: { ...paid, feeMsat: 42_002 },
-        incoming: { route: ['middle', 'hub', 'laptop'], failures: [], feeMsat: 12_000 },
-        afterNight: { ...paid, feeMsat: 4_000 },
-        // The node in the middle has raised its fee meanwhile.
-        afterTwoWeeks: { ...paid, feeMsat: 8_000 },
-      });
-      expect(report.end).toMatchObject({ channels: ['normal'], numGraphChannels: numChannels, numOutdated: 0 });
-      expect(report.end?.checks.filter(({ status }) => status === 'failed')).toEqual([]);
-    },
-  );
+    expect(report.bitcoinPeers).toEqual(['deaf', 'fork', 'honest', 'knots', 'pruned', 'silent', 'slow', 'stalled']);
+    expect(report.gossipPeers).toEqual(['lnd', 'lnd', 'ldk']);
+    // One made-up channel has a bad signature, and the real nodes have two channels.
+    const numChannels = plan.numChannels - 1 + 2;
+    expect(report.firstSync).toMatchObject({ numChannels, numOutdated: 0 });
+    const paid = { route: ['hub', 'middle', 'shop'], failures: [] };
+    expect(report.payments).toEqual({
+      first: { ...paid, feeMsat: 42_002 },
+      incoming: { route: ['middle', 'hub', 'laptop'], failures: [], feeMsat: 12_000 },
+      afterNight: { ...paid, feeMsat: 4_000 },
+      // The node in the middle has raised its fee meanwhile.
+      afterTwoWeeks: { ...paid, feeMsat: 8_000 },
+    });
+    expect(report.end).toMatchObject({ channels: ['normal'], numGraphChannels: numChannels, numOutdated: 0 });
+    expect(report.end?.checks.filter(({ status }) => status === 'failed')).toEqual([]);
+  });
 });
 
-describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, () => {
+describe('the example shop, in a project of its own', () => {
   const shop = (): string => at('from file');
   const passes = async (command: string): Promise<string> => {
     const { isOk, said } = await typed(shop(), command);
@@ -315,7 +301,7 @@ describe('the example shop, in a project of its own', { timeout: TIMEOUT_MS }, (
     cpSync(packageIn(await projectFromFile(), 'examples/shop'), shop(), { recursive: true });
     cpSync(tarball, join(shop(), 'vendor', basename(tarball)));
     await npm(shop(), 'install');
-  }, TIMEOUT_MS);
+  });
 
   it('has types that hold', async () => {
     writeIn(

@@ -50,51 +50,47 @@ describe('a paid API', () => {
       return createClient(api);
     };
     [alice, carol] = [await nodeOf('fetch'), await nodeOf('sales')];
-  }, 300_000);
+  });
   afterAll(async () => {
     demo?.child.kill('SIGINT');
     await demo?.ended;
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it.skipIf(findChromium() === undefined)(
-    'sells in a page, where the money can be seen',
-    { timeout: 120_000 },
-    async () => {
-      const browser = await startBrowser();
-      try {
-        const visitor = await Visitor.open(browser, page, { width: 1_100, height: 400 });
-        expect(visitor.place).toBe('');
-        await visitor.clicks('button', 'Buy');
-        await visitor.sees('It cost 0.25 sat.');
-        await visitor.sees('9.75 sat');
-        await visitor.page.getByRole('button', { name: 'Buy' }).nth(1).click();
-        await visitor.sees('It cost 1.2 sat.');
-        await visitor.clicks('button', 'Listen');
-        await visitor.find('img', /°C/).waitFor();
-        await visitor.clicks('button', 'Stop');
-        expect(await visitor.accessibilityProblems()).toEqual([]);
-        // `./scripts/screenshots` asks for a picture.
-        const pictures = process.env.RUNNEL_SCREENSHOTS;
-        if (pictures !== undefined) await visitor.page.screenshot({ path: resolve(repo, pictures, 'shop.png') });
-        await visitor.clicks('button', 'Refund the credit');
-        await visitor.sees(/sat refunded/);
+  it.skipIf(findChromium() === undefined)('sells in a page, where the money can be seen', async () => {
+    const browser = await startBrowser();
+    try {
+      const visitor = await Visitor.open(browser, page, { width: 1_100, height: 400 });
+      expect(visitor.place).toBe('');
+      await visitor.clicks('button', 'Buy');
+      await visitor.sees('It cost 0.25 sat.');
+      await visitor.sees('9.75 sat');
+      await visitor.page.getByRole('button', { name: 'Buy' }).nth(1).click();
+      await visitor.sees('It cost 1.2 sat.');
+      await visitor.clicks('button', 'Listen');
+      await visitor.find('img', /°C/).waitFor();
+      await visitor.clicks('button', 'Stop');
+      expect(await visitor.accessibilityProblems()).toEqual([]);
+      // `./scripts/screenshots` asks for a picture.
+      const pictures = process.env.RUNNEL_SCREENSHOTS;
+      if (pictures !== undefined) await visitor.page.screenshot({ path: resolve(repo, pictures, 'shop.png') });
+      await visitor.clicks('button', 'Refund the credit');
+      await visitor.sees(/sat refunded/);
 
-        const [dashboard] = await Promise.all([
-          visitor.page.waitForEvent('popup'),
-          visitor.page.getByRole('link', { name: 'carol' }).click(),
-        ]);
-        await dashboard.getByText('GET /now').first().waitFor();
-      } finally {
-        await browser.close();
-      }
-      const { purchases } = await alice!.purchases({});
-      expect(purchases).toHaveLength(1);
-      expect(purchases[0]).toMatchObject({ status: 'succeeded', amountMsat: 10_000n });
-    },
-  );
+      const [dashboard] = await Promise.all([
+        visitor.page.waitForEvent('popup'),
+        visitor.page.getByRole('link', { name: 'carol' }).click(),
+      ]);
+      await dashboard.getByText('GET /now').first().waitFor();
+    } finally {
+      await browser.close();
+    }
+    const { purchases } = await alice!.purchases({});
+    expect(purchases).toHaveLength(1);
+    expect(purchases[0]).toMatchObject({ status: 'succeeded', amountMsat: 10_000n });
+  });
 
-  it('is a few lines of code for seller and buyer', { timeout: 120_000 }, async () => {
+  it('is a few lines of code for seller and buyer', async () => {
     const [port] = await freePorts(1);
     const server = new RunningProgram('examples/paid-api/server.js', [], folder, {
       ...(await environmentOf(carol!, { can: ['invoice', 'refund'] })),
@@ -147,7 +143,7 @@ describe('a paid API', () => {
     const pay = async (invoice: string): Promise<string> => (await alice!.pay({ invoice })).preimage ?? '';
     const wallet = { payInvoice: async ({ invoice }: { invoice: string }) => ({ preimage: await pay(invoice) }) };
 
-    it('sells to Runnel’s payer and to npm’s clients of L402', { timeout: 120_000 }, async () => {
+    it('sells to Runnel’s payer and to npm’s clients of L402', async () => {
       const { url, certificate } = await openShop(1);
       const client = new RunningProgram('examples/paid-api/client.js', [`${url}/past?hours=3`], folder, {
         ...(await environmentOf(alice!, { can: ['pay'], budgetSat: 100n })),
@@ -175,7 +171,7 @@ describe('a paid API', () => {
       expect([await answer.json(), receiptOf(answer).leftMsat]).toMatchObject([{ celsius: expect.any(Number) }, '750']);
     });
 
-    it('lets two processes spend one credit once', { timeout: 120_000 }, async () => {
+    it('lets two processes spend one credit once', async () => {
       const { url, certificate, servers } = await openShop(2);
       const ask = http2Fetch({ ca: readFileSync(certificate) });
       const { macaroon, invoice } = l402ChallengeOf(challengesOf(await ask(`${url}/now`)))!;
@@ -188,7 +184,7 @@ describe('a paid API', () => {
       expect(rest.map(({ status }) => status).toSorted()).toEqual([200, 200, 402, 402, 402, 402]);
     });
 
-    it.skipIf(findChromium() === undefined)('sells to a page of another origin', { timeout: 120_000 }, async () => {
+    it.skipIf(findChromium() === undefined)('sells to a page of another origin', async () => {
       const [{ url }, code] = await Promise.all([openShop(1), bundlePayer()]);
       const { RUNNEL_NODE: node, RUNNEL_TOKEN: token } = await environmentOf(alice!, { can: ['pay'], budgetSat: 100n });
       // Chromium caches nothing from a server whose certificate it does not trust, so this app has no TLS.
@@ -244,7 +240,7 @@ describe('a paid API', () => {
     });
   });
 
-  it('closes while somebody listens to what has no end', { timeout: 60_000 }, async () => {
+  it('closes while somebody listens to what has no end', async () => {
     const [dataDir, shop] = [await dataDirOf('fetch'), new URL(page).origin];
     const request = ['fetch', `${shop}/live`, '--max-sat', '50'];
     const listener = new RunningProgram('programs/runnel.js', ['--datadir', dataDir, ...request], folder);

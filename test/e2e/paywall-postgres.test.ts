@@ -30,7 +30,7 @@ describe.skipIf(!hasPostgres)('a paywall on PostgreSQL', () => {
   beforeAll(async () => {
     compilePrograms();
     [server] = await Promise.all([PostgresServer.create(), shop.startNode()]);
-  }, 300_000);
+  });
   afterAll(() => Promise.all([server.remove(), shop.end()]));
   beforeEach(() => server.query('DROP SCHEMA IF EXISTS runnel_paywall CASCADE'));
   afterEach(async () => {
@@ -97,7 +97,7 @@ describe.skipIf(!hasPostgres)('a paywall on PostgreSQL', () => {
     await Promise.all([...bodies].map(async ([key, body]) => expect(await (await ask(key)).text()).toBe(body)));
     const pay = instances.start({ store: server.url() });
     await expect.poll(() => pay.runChores().then(() => instances.sold.requests)).toBe(PAID);
-  }, 120_000);
+  });
 
   it.each([
     ['its credit', 1, {}],

@@ -58,4 +58,4 @@ it('serves a buyer from all workers of node:cluster, and charges each request on
   expect(payment?.leftMsat).toBe(200_000n - 407n * PRICE_MSAT);
   await buyer.close();
   expect((await node.payments({})).payments).toHaveLength(1);
-}, 120_000);
+});

@@ -8,12 +8,10 @@ import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 
-const TIMEOUT_MS = 300_000;
-
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await startTestCluster(2, [], ['--stream-min-depth', '2']);
-}, TIMEOUT_MS);
+});
 afterAll(() => cluster?.stop());
 
 async function runnel({ options }: NodeProcess, ...args: readonly string[]): Promise<string> {
@@ -34,44 +32,40 @@ const agree = (payer: NodeProcess, payee: NodeProcess): Promise<void> =>
     return isConnected && paidMsat === receivedMsat ? undefined : `${paidMsat} and ${receivedMsat} msat`;
   });
 
-it(
-  'a stream channel between two daemons opens, pays and closes, although each is killed in between',
-  async () => {
-    const [payer, payee] = cluster.nodes as [NodeProcess, NodeProcess];
-    await fundWallets(cluster, [{ node: payer, amountSat: 100_000n }]);
-    await payer.client.connect({ nodeId: payee.id, address: payee.address });
-    expect(await runnel(payer, 'stream', 'open', payee.id, '50000')).toContain(payee.id.slice(0, 20));
-    expect(await payee.client.streamterms({})).toMatchObject({ confirmations: 2 });
-    await cluster.chain.mine(2);
-    await waitForChain(cluster);
-    await waitUntil('the payee has taken the channel', 30_000, async () =>
-      (await payee.client.streams()).streams[0]?.state === 'open' ? undefined : 'none is open',
-    );
-    const channel = (await payer.client.streams()).streams[0]?.channel ?? '';
-    expect(await runnel(payer, 'stream', 'pay', channel.slice(0, 16), '10000', '--message', 'track 7')).toBe(
-      'paid 10\u202f000 sat; 10\u202f000 sat in total, 39\u202f646 sat left\n',
-    );
+it('a stream channel between two daemons opens, pays and closes, although each is killed in between', async () => {
+  const [payer, payee] = cluster.nodes as [NodeProcess, NodeProcess];
+  await fundWallets(cluster, [{ node: payer, amountSat: 100_000n }]);
+  await payer.client.connect({ nodeId: payee.id, address: payee.address });
+  expect(await runnel(payer, 'stream', 'open', payee.id, '50000')).toContain(payee.id.slice(0, 20));
+  expect(await payee.client.streamterms({})).toMatchObject({ confirmations: 2 });
+  await cluster.chain.mine(2);
+  await waitForChain(cluster);
+  await waitUntil('the payee has taken the channel', 30_000, async () =>
+    (await payee.client.streams()).streams[0]?.state === 'open' ? undefined : 'none is open',
+  );
+  const channel = (await payer.client.streams()).streams[0]?.channel ?? '';
+  expect(await runnel(payer, 'stream', 'pay', channel.slice(0, 16), '10000', '--message', 'track 7')).toBe(
+    'paid 10\u202f000 sat; 10\u202f000 sat in total, 39\u202f646 sat left\n',
+  );
 
-    for (const victim of [payer, payee]) {
-      let answeredMsat = 0n;
-      const payments = Array.from({ length: 300 }, () =>
-        payer.client.paystream({ channel, amountMsat: 1_001n }).then(
-          ({ totalMsat }) => void (answeredMsat = totalMsat > answeredMsat ? totalMsat : answeredMsat),
-          () => {},
-        ),
-      );
-      await Promise.race(payments);
-      await victim.process.kill();
-      await victim.restart();
-      await agree(payer, payee);
-      expect(await totalOf(payee)).toBeGreaterThanOrEqual(answeredMsat);
-      expect(((await totalOf(payee)) ?? 0n) % 1_001n).toBe(10_000_000n % 1_001n);
-    }
+  for (const victim of [payer, payee]) {
+    let answeredMsat = 0n;
+    const payments = Array.from({ length: 300 }, () =>
+      payer.client.paystream({ channel, amountMsat: 1_001n }).then(
+        ({ totalMsat }) => void (answeredMsat = totalMsat > answeredMsat ? totalMsat : answeredMsat),
+        () => {},
+      ),
+    );
+    await Promise.race(payments);
+    await victim.process.kill();
+    await victim.restart();
+    await agree(payer, payee);
+    expect(await totalOf(payee)).toBeGreaterThanOrEqual(answeredMsat);
+    expect(((await totalOf(payee)) ?? 0n) % 1_001n).toBe(10_000_000n % 1_001n);
+  }
 
-    const paidMsat = await totalOf(payee);
-    expect(await runnel(payer, 'stream', 'close', channel)).toContain('closes the channel, and takes 10');
-    expect(await payee.client.streams()).toMatchObject({ streams: [{ state: 'closing', paidMsat }] });
-    expect(cluster.failed).toEqual([]);
-  },
-  TIMEOUT_MS,
-);
+  const paidMsat = await totalOf(payee);
+  expect(await runnel(payer, 'stream', 'close', channel)).toContain('closes the channel, and takes 10');
+  expect(await payee.client.streams()).toMatchObject({ streams: [{ state: 'closing', paidMsat }] });
+  expect(cluster.failed).toEqual([]);
+});

@@ -1,5 +1,4 @@
 /** Visits the file of `runnel playground` from disk and offline, and does by clicks what its guide offers. */
-// @module-tag slowest
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +17,6 @@ import { unfold } from '../harness/mesh-page.ts';
 
 /** `./scripts/screenshots` names a folder. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
-const SLOW = { timeout: 240_000 };
 const PATIENT = { timeout: 120_000 };
 
 const runnel = async (...args: string[]): Promise<string> =>
@@ -102,14 +100,14 @@ describeInBrowser('the playground', () => {
     file = pathToFileURL(join(folder, 'runnel.html')).href;
     browser = await startBrowser();
     await visit();
-  }, SLOW.timeout);
+  });
   afterEach(() => expect(visitor.offences).toEqual([]));
   afterAll(async () => {
     await browser?.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('welcomes a visitor, who pays and sees the route', SLOW, async () => {
+  it('welcomes a visitor, who pays and sees the route', async () => {
     await visitor.sees('real nodes with play money');
     await seesFourNodes();
     const controls = visitor.page.locator('a:not(.skip), button, input, select, summary').filter({ visible: true });
@@ -132,7 +130,7 @@ describeInBrowser('the playground', () => {
     expect(visitor.place).toMatch(/^#v1\.[\w-]+\/mesh\?payment=/);
   });
 
-  it('delivers a payment message by message', SLOW, async () => {
+  it('delivers a payment message by message', async () => {
     await press('More');
     await press('Pause messages');
     await pay('50 000');
@@ -145,7 +143,7 @@ describeInBrowser('the playground', () => {
     await seesPaid('50.000');
   });
 
-  it('adds a node and a channel, cuts a link, and kills a node', SLOW, async () => {
+  it('adds a node and a channel, cuts a link, and kills a node', async () => {
     await visitor.clicks('link', 'Mesh');
     await unfold(visitor.page, 'Find');
     await visitor.find('button', 'Cut the link').dblclick({ delay: 100 });
@@ -169,7 +167,7 @@ describeInBrowser('the playground', () => {
     await seesPaid('700');
   });
 
-  it('punishes a cheat, and exports an audit file that verifies', SLOW, async () => {
+  it('punishes a cheat, and exports an audit file that verifies', async () => {
     await press('Cheat …');
     await visitor.sees('This plays as a lesson');
     await submit('Cheat');
@@ -194,7 +192,7 @@ describeInBrowser('the playground', () => {
     expect(await runnel('audit', 'verify', path, '--verbose')).toMatch(/state at the end:? +clos.*WHAT IS CORRECT\n/s);
   });
 
-  it("replays a copied link in another browser, whatever the sender's path", SLOW, async () => {
+  it("replays a copied link in another browser, whatever the sender's path", async () => {
     await visitor.page.goBack();
     await visitor.clicks('link', 'Mesh');
     await expect.poll(meshRows, PATIENT).toHaveLength(10);
@@ -215,7 +213,7 @@ describeInBrowser('the playground', () => {
     expect(await visitor.accessibilityProblems()).toEqual([]);
   });
 
-  it('starts again, and returns from a link in the address bar to its own steps and view', SLOW, async () => {
+  it('starts again, and returns from a link in the address bar to its own steps and view', async () => {
     await press('Start again');
     await visitor.sees('real nodes with play money');
     await seesFourNodes();
@@ -234,7 +232,7 @@ describeInBrowser('the playground', () => {
       .waitFor();
   });
 
-  it('lets the reader drag a payment forward and back, lock by lock', SLOW, async () => {
+  it('lets the reader drag a payment forward and back, lock by lock', async () => {
     await visitor.clicks('link', 'Lessons');
     await visitor.page.getByRole('region', { name: payment.title, exact: true }).getByRole('button').click();
     const drag = async (key: string, step: number, numLocks: number): Promise<void> => {
@@ -261,7 +259,6 @@ describeInBrowser('the playground', () => {
 
   it.each(catalog.filter((lesson) => lesson !== payment))(
     'plays the lesson $name to its end',
-    SLOW,
     async ({ title, numSteps }) => {
       await visitor.clicks('link', 'Lessons');
       await visitor.page.getByRole('region', { name: title, exact: true }).getByRole('button').click();
@@ -272,7 +269,7 @@ describeInBrowser('the playground', () => {
     },
   );
 
-  it('says so if the worker fails, or the browser lacks something', SLOW, async () => {
+  it('says so if the worker fails, or the browser lacks something', async () => {
     // The page may end the worker before that has answered.
     await visitor.page
       .workers()[0]!

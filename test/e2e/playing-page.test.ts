@@ -32,7 +32,7 @@ async function bundle(): Promise<string> {
 }
 
 describeInBrowser('a page that plays a radio', () => {
-  it('pays while it plays, and nothing during a pause', { timeout: 120_000 }, async () => {
+  it('pays while it plays, and nothing during a pause', async () => {
     const code = await bundle();
     const page = createServer((request, response) => {
       const isScript = request.url === '/pay.js';

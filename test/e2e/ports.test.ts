@@ -10,7 +10,7 @@ import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 /** By chance alone, two processes would share some 45 of so many ports. */
 const COUNT = 1_000;
 
-it('gives processes different ports, although nobody listens on them yet', { timeout: 180_000 }, async () => {
+it('gives processes different ports, although nobody listens on them yet', async () => {
   compilePrograms();
   const program = `
     import { freePorts } from '${pathToFileURL(join(repo, 'dist/src/devnet/cluster/ports.js')).href}';

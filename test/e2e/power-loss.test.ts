@@ -16,7 +16,6 @@ import { askedSeed, effort } from '../harness/effort.ts';
 /** `RUNNEL_CASES=…` for more, `RUNNEL_SEED=…` for other moments. */
 const LOSSES = effort({ usual: 3, thorough: 16 });
 const seed = askedSeed ?? '1';
-const TIMEOUT_MS = 400_000;
 
 const edges: readonly Edge[] = [
   { opener: 0, accepter: 1, capacitySat: TRUNK_SAT },
@@ -33,7 +32,7 @@ beforeAll(async () => {
   vi.stubEnv('NODE_OPTIONS', `${process.env.NODE_OPTIONS ?? ''} --import ${disk.href}`);
   cluster = await startTestCluster(3, edges);
   [alice, bob, carol] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
-}, TIMEOUT_MS);
+});
 afterAll(async () => {
   vi.unstubAllEnvs();
   await cluster?.stop();
@@ -86,7 +85,7 @@ async function expectNothingLost(trouble: (traffic: Traffic) => Promise<void>): 
 const channelsOf = (snapshot: readonly NodeSnapshot[]): string[] =>
   snapshot.flatMap(({ channels }) => channels.map(({ channelId }) => channelId));
 
-describe('three nodes in a line, on disks that forget what was not synced', { timeout: TIMEOUT_MS }, () => {
+describe('three nodes in a line, on disks that forget what was not synced', () => {
   it(`keep every answer, every msat and every channel through ${LOSSES} losses of power under load`, async () => {
     const random = new HashSeeded(`${seed} losses`);
     await expectNothingLost(async (traffic) => {

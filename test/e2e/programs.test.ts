@@ -49,7 +49,7 @@ beforeAll(async () => {
        } };
      }`,
   );
-}, 60_000);
+});
 afterAll(() => compiled.remove());
 beforeEach(() => {
   dataDir = join(mkdtempSync(join(tmpdir(), 'runnel-process-')), 'data');

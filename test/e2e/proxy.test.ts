@@ -53,7 +53,7 @@ describe.skipIf(spawnSync('python3', ['--version']).status !== 0)('runnel proxy'
     await shop.startNode();
     await start();
     authorization = payFor(shop, await fetch(url));
-  }, 300_000);
+  });
   afterAll(async () => {
     python?.kill();
     proxy?.child.kill('SIGKILL');

@@ -18,14 +18,14 @@ describeInBrowser('the radio of the demo', () => {
     folder = mkdtempSync(join(tmpdir(), 'runnel-radio-'));
     demo = new RunningProgram('programs/runnel.js', ['demo', 'radio', '--no-open'], folder);
     link = await demo.says(/Listen in the browser: +(\S+)/);
-  }, 300_000);
+  });
   afterAll(async () => {
     demo?.child.kill('SIGINT');
     await demo?.ended;
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('costs something while it plays, and nothing while it is paused', { timeout: 120_000 }, async () => {
+  it('costs something while it plays, and nothing while it is paused', async () => {
     const browser = await startBrowser();
     try {
       const visitor = await Visitor.open(browser, link, { width: 1_100, height: 700 });

@@ -14,7 +14,7 @@ const site = /```nginx\n([^`]+)```/.exec(page)?.[1] ?? '';
 describeWithNginx('a relay behind nginx', () => {
   beforeAll(compilePrograms, 600_000);
 
-  it.skipIf(bitcoind === undefined)('is reserved at and dialled through over TLS', { timeout: 300_000 }, async () => {
+  it.skipIf(bitcoind === undefined)('is reserved at and dialled through over TLS', async () => {
     const [chain, daemons] = [await Bitcoind.start(), new Daemons()];
     onTestFinished(async () => {
       vi.unstubAllEnvs();

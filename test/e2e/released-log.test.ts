@@ -11,7 +11,7 @@ import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 import { clientOf, until } from '../harness/failover/site.ts';
 import { hasPostgres, PostgresServer } from '../harness/postgres/postgres.ts';
 
-it.skipIf(!hasPostgres)('leads from the log of 9122e808, checks it, and hands over', { timeout: 240_000 }, async () => {
+it.skipIf(!hasPostgres)('leads from the log of 9122e808, checks it, and hands over', async () => {
   compilePrograms();
   const [daemons, group, server] = [new Daemons(), new ProcessGroup(() => {}), await PostgresServer.create()];
   onTestFinished(async () => {

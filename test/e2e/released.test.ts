@@ -32,7 +32,7 @@ beforeAll(async () => {
   group = new ProcessGroup(() => {});
   const ports = await choosePorts(settings.nodes, settings.ports);
   cluster = await startCluster({ group, state, settings: { ...settings, ports } });
-}, 240_000);
+});
 afterAll(async () => {
   await group.stop();
   state.close({ leave: false });

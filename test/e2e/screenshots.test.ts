@@ -80,7 +80,7 @@ async function eventfulAudit(): Promise<Uint8Array> {
 }
 
 describeInBrowser('the pictures in docs/screenshots', () => {
-  it.skipIf(folder === undefined)('are taken of the main views', { timeout: 400_000 }, async () => {
+  it.skipIf(folder === undefined)('are taken of the main views', async () => {
     mkdirSync(folder!, { recursive: true });
     const take = (visitor: Visitor, name: string): Promise<unknown> =>
       visitor.page.screenshot({ path: join(folder!, `${name}.png`) });
@@ -157,7 +157,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     }
   });
 
-  it.skipIf(folder === undefined)("are taken of a shop's month", { timeout: 400_000 }, async () => {
+  it.skipIf(folder === undefined)("are taken of a shop's month", async () => {
     const mesh = await startMesh({
       seed: 'month',
       date: new Date(Date.now() - 29 * 86_400_000),
@@ -195,7 +195,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     }
   });
 
-  it.skipIf(folder === undefined)('are taken of a payment across mainnet', { timeout: 400_000 }, async () => {
+  it.skipIf(folder === undefined)('are taken of a payment across mainnet', async () => {
     const hub = '03864ef025fde8fb587d989186ce6a4a186895ee44a926bfc370e2c366597a3f8f';
     const channels = [['alice', hub, 5_000_000n]] as const;
     const mesh = await startMesh({ graph: 'mainnet', seed: 1, model: { heldShare: 0 }, channels, processes: true });
@@ -215,7 +215,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     }
   });
 
-  it.skipIf(folder === undefined)('are taken of an audit and a lesson', { timeout: 400_000 }, async () => {
+  it.skipIf(folder === undefined)('are taken of an audit and a lesson', async () => {
     const files = [{ name: 'alice.audit', bytes: await eventfulAudit() }];
     const pages = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));
     const report = join(pages, 'report.html');

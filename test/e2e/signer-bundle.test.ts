@@ -11,7 +11,7 @@ import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 type Curve = typeof import('../../protocols/crypto/secp256k1.ts');
 
-it("both builds of libsecp256k1 in the signer's bundle can derive a revocation key", { timeout: 600_000 }, async () => {
+it("both builds of libsecp256k1 in the signer's bundle can derive a revocation key", async () => {
   compilePrograms();
   const entry = join(repo, 'dist/protocols/crypto/secp256k1.js');
   const { outputFiles } = await build({

@@ -9,29 +9,25 @@ import { descriptorOf } from '../../src/devnet/testing/simulated/validating-sign
 import { Program } from '../harness/cli/program.ts';
 import { runnelIn } from '../harness/cluster/signer.ts';
 
-it(
-  'a signer opens its encrypted seed, and keeps waiting for a bitcoind that is down',
-  { timeout: 120_000 },
-  async () => {
-    const parent = mkdtempSync(join(tmpdir(), 'runnel-signer-'));
-    onTestFinished(() => rmSync(parent, { recursive: true }));
-    const [folder, passphrase, cookie] = [join(parent, 'signer'), join(parent, 'passphrase'), join(parent, 'cookie')];
-    writeFileSync(passphrase, 'correct horse\n');
-    writeFileSync(cookie, 'user:password');
-    const terms = ['--network', 'regtest', '--descriptor', descriptorOf('owner'), '--words-out', join(parent, 'words')];
-    const chain = ['--rpc-url', `127.0.0.1:${(await freePorts(1))[0]}`, '--rpc-cookie-file', cookie];
-    const made = await runnelIn(folder, 'signer', 'init', ...terms, ...chain, '--passphrase-file', passphrase);
-    expect(made).toEqual({ status: 0, said: expect.stringContaining('seed, encrypted') });
+it('a signer opens its encrypted seed, and keeps waiting for a bitcoind that is down', async () => {
+  const parent = mkdtempSync(join(tmpdir(), 'runnel-signer-'));
+  onTestFinished(() => rmSync(parent, { recursive: true }));
+  const [folder, passphrase, cookie] = [join(parent, 'signer'), join(parent, 'passphrase'), join(parent, 'cookie')];
+  writeFileSync(passphrase, 'correct horse\n');
+  writeFileSync(cookie, 'user:password');
+  const terms = ['--network', 'regtest', '--descriptor', descriptorOf('owner'), '--words-out', join(parent, 'words')];
+  const chain = ['--rpc-url', `127.0.0.1:${(await freePorts(1))[0]}`, '--rpc-cookie-file', cookie];
+  const made = await runnelIn(folder, 'signer', 'init', ...terms, ...chain, '--passphrase-file', passphrase);
+  expect(made).toEqual({ status: 0, said: expect.stringContaining('seed, encrypted') });
 
-    const args = [programPath('runnel'), 'signer', 'run', '--datadir', folder];
-    const signer = new Program(process.execPath, args, { env: {} });
-    onTestFinished(() => void signer.child.kill('SIGKILL'));
-    await signer.until(() => signer.stdout.includes('the signer is waiting for its chain backend'));
-    await sleep(1_000);
-    expect(signer.child.exitCode).toBeNull();
-    expect(await signer.stop()).toBe(0);
+  const args = [programPath('runnel'), 'signer', 'run', '--datadir', folder];
+  const signer = new Program(process.execPath, args, { env: {} });
+  onTestFinished(() => void signer.child.kill('SIGKILL'));
+  await signer.until(() => signer.stdout.includes('the signer is waiting for its chain backend'));
+  await sleep(1_000);
+  expect(signer.child.exitCode).toBeNull();
+  expect(await signer.stop()).toBe(0);
 
-    writeFileSync(passphrase, 'wrong horse\n');
-    expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 1, said: expect.stringContaining('passphrase') });
-  },
-);
+  writeFileSync(passphrase, 'wrong horse\n');
+  expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 1, said: expect.stringContaining('passphrase') });
+});

@@ -19,7 +19,6 @@ import { ClusterRun } from '../harness/cluster/run.ts';
 import { runnelIn, TestSigner, untilSigning } from '../harness/cluster/signer.ts';
 import { expectedGains, Traffic } from '../harness/cluster/traffic.ts';
 
-const TIMEOUT_MS = 240_000;
 const WAITING = { timeout: 60_000, interval: 100 };
 const CAPACITY_SAT = 2_000_000n;
 const PUSH_SAT = 800_000n;
@@ -33,12 +32,12 @@ let folder: string;
 beforeAll(() => {
   compilePrograms();
   folder = mkdtempSync(join(tmpdir(), 'runnel-signer-'));
-}, TIMEOUT_MS);
+});
 afterAll(() => {
   if (!process.env.RUNNEL_KEEP_LOGS) rmSync(folder, { recursive: true, force: true });
 });
 
-describe.skipIf(bitcoind === undefined)('a node with a validating signer', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(bitcoind === undefined)('a node with a validating signer', () => {
   const failed: ManagedProcess[] = [];
   let group: ProcessGroup;
   let chain: ChainProcess;
@@ -120,7 +119,7 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', { tim
     carols.pair(join(folder, 'carol'));
     await carols.restart();
     [alice, bob, carol] = [await startNode('alice'), await startNode('bob'), await startNode('carol')];
-  }, TIMEOUT_MS);
+  });
   afterAll(() => group?.stop());
 
   it('is set up as the guide says, has no seed, and watches the deposit address of the signer', async () => {
@@ -348,7 +347,7 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', { tim
   });
 });
 
-it('runnel cluster --signer --check passes', { timeout: TIMEOUT_MS }, async () => {
+it('runnel cluster --signer --check passes', async () => {
   const run = new ClusterRun(folder, ['--signer', '--check', '--json', '--nodes', '3', '--payments', '3']);
   expect(await run.ended, run.stderr).toBe(0);
   expect(run.report()).toMatchObject({ ok: true, problems: [] });

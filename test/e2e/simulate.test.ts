@@ -26,7 +26,7 @@ const SCENARIO = `
     },
   };`;
 
-it('`instanceof` holds for errors that pass between a scenario and the program', { timeout: 300_000 }, async () => {
+it('`instanceof` holds for errors that pass between a scenario and the program', async () => {
   compilePrograms();
   const folder = mkdtempSync(join(tmpdir(), 'runnel-simulate-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

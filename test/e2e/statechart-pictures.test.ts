@@ -19,7 +19,7 @@ describeInBrowser('the pictures of the charts', () => {
   beforeAll(async () => {
     browser = await startBrowser();
     page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-  }, 60_000);
+  });
   afterAll(() => browser.close());
 
   const open = (file: string) => page.goto(pathToFileURL(join(folder, file)).href);
@@ -35,7 +35,7 @@ describeInBrowser('the pictures of the charts', () => {
       expect(await page.evaluate(OVERFLOWING), file).toEqual([]);
       expect(await page.evaluate('document.documentElement.getBoundingClientRect().width'), file).toBeLessThan(1440);
     }
-  }, 120_000);
+  });
 
   it('light an arrow on hover, and tell its actions', async () => {
     await open('payment.svg');

@@ -44,7 +44,7 @@ beforeAll(async () => {
   url = `${app.url}/quote`;
   await mine(1, (await alice.client.newaddress()).address);
   await mine(100);
-}, TIMEOUT_MS);
+});
 afterAll(async () => {
   agent.destroy();
   await app?.stop();
@@ -104,42 +104,38 @@ async function closeChannels(channels: readonly string[]): Promise<Transaction[]
 it.each([
   ['runnel/pay', fetchingBuyer],
   ['node:http', leanBuyer],
-])(
-  'nothing is lost or paid twice by payers with %s',
-  async (name, buyerOf) => {
-    const customers = await openChannels();
-    const channels = customers.map(({ purse }) => parsePurse(purse).channel);
-    const buyers = customers.map(buyerOf);
-    const servedBefore = await served();
-    // The app has its node look at each new channel, so that node must run for the first payments.
-    const firstMsat = await Promise.all(buyers.map((buy) => buy()));
-    const [appMicros, usage] = [await app.cpuMicros(), process.cpuUsage()];
-    const startMs = performance.now();
-    const load = Promise.all(buyers.map((buy) => buyAtRate(buy, REQUESTS - 1, PER_SECOND)));
-    const [costsMsat, endMs] = await Promise.all([load, load.then(() => performance.now()), killNodes()]);
-    const seconds = (endMs - startMs) / 1_000;
-    const count = PAYERS * (REQUESTS - 1);
-    const { user, system } = process.cpuUsage(usage);
-    const [payers, seller] = [user + system, (await app.cpuMicros()) - appMicros].map((all) => Math.round(all / count));
-    process.stdout.write(
-      `${name}: ${count} payments in ${seconds.toFixed(1)} s, ${Math.round(count / seconds)} a second; ` +
-        `processor time of each: ${payers} µs in the payers, ${seller} µs in the app\n`,
-    );
-    expect(new Set([firstMsat, ...costsMsat].flat())).toEqual(new Set([PRICE_MSAT]));
-    expect((await served()) - servedBefore).toBe(PAYERS * REQUESTS);
+])('nothing is lost or paid twice by payers with %s', async (name, buyerOf) => {
+  const customers = await openChannels();
+  const channels = customers.map(({ purse }) => parsePurse(purse).channel);
+  const buyers = customers.map(buyerOf);
+  const servedBefore = await served();
+  // The app has its node look at each new channel, so that node must run for the first payments.
+  const firstMsat = await Promise.all(buyers.map((buy) => buy()));
+  const [appMicros, usage] = [await app.cpuMicros(), process.cpuUsage()];
+  const startMs = performance.now();
+  const load = Promise.all(buyers.map((buy) => buyAtRate(buy, REQUESTS - 1, PER_SECOND)));
+  const [costsMsat, endMs] = await Promise.all([load, load.then(() => performance.now()), killNodes()]);
+  const seconds = (endMs - startMs) / 1_000;
+  const count = PAYERS * (REQUESTS - 1);
+  const { user, system } = process.cpuUsage(usage);
+  const [payers, seller] = [user + system, (await app.cpuMicros()) - appMicros].map((all) => Math.round(all / count));
+  process.stdout.write(
+    `${name}: ${count} payments in ${seconds.toFixed(1)} s, ${Math.round(count / seconds)} a second; ` +
+      `processor time of each: ${payers} µs in the payers, ${seller} µs in the app\n`,
+  );
+  expect(new Set([firstMsat, ...costsMsat].flat())).toEqual(new Set([PRICE_MSAT]));
+  expect((await served()) - servedBefore).toBe(PAYERS * REQUESTS);
 
-    const totalsMsat = async () => (await shown(bob, channels)).map(({ paidMsat }) => paidMsat);
-    await expect.poll(totalsMsat, { timeout: TIMEOUT_MS / 10 }).toEqual(channels.map(() => PAID_MSAT));
-    const beforeSat = (await bob.client.balance()).onchain.confirmedSat;
-    const closings = await closeChannels(channels);
-    const returnedSat = (await shown(alice, channels)).map((stream) => stream.returnedSat);
-    expect(returnedSat).toEqual(channels.map(() => CAPACITY_SAT - toSatCeil(PAID_MSAT)));
-    const outputsSat = sumOf(closings.flatMap(({ outs }) => outs.map(({ value }) => value)));
-    const feesSat = BigInt(PAYERS) * CAPACITY_SAT - outputsSat;
-    expect(feesSat).toBeGreaterThan(0n);
-    const earnedSat = (await bob.client.balance()).onchain.confirmedSat - beforeSat;
-    expect(earnedSat).toBe(BigInt(PAYERS) * toSatCeil(PAID_MSAT) - feesSat);
-    expect(cluster.failed).toEqual([]);
-  },
-  TIMEOUT_MS,
-);
+  const totalsMsat = async () => (await shown(bob, channels)).map(({ paidMsat }) => paidMsat);
+  await expect.poll(totalsMsat, { timeout: TIMEOUT_MS / 10 }).toEqual(channels.map(() => PAID_MSAT));
+  const beforeSat = (await bob.client.balance()).onchain.confirmedSat;
+  const closings = await closeChannels(channels);
+  const returnedSat = (await shown(alice, channels)).map((stream) => stream.returnedSat);
+  expect(returnedSat).toEqual(channels.map(() => CAPACITY_SAT - toSatCeil(PAID_MSAT)));
+  const outputsSat = sumOf(closings.flatMap(({ outs }) => outs.map(({ value }) => value)));
+  const feesSat = BigInt(PAYERS) * CAPACITY_SAT - outputsSat;
+  expect(feesSat).toBeGreaterThan(0n);
+  const earnedSat = (await bob.client.balance()).onchain.confirmedSat - beforeSat;
+  expect(earnedSat).toBe(BigInt(PAYERS) * toSatCeil(PAID_MSAT) - feesSat);
+  expect(cluster.failed).toEqual([]);
+});

@@ -17,7 +17,7 @@ const edges: readonly Edge[] = [
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await startTestCluster(3, edges);
-}, TIMEOUT_MS);
+});
 afterAll(() => cluster?.stop());
 
 async function received({ client }: NodeProcess): Promise<bigint> {
@@ -35,26 +35,22 @@ async function crashBeforeSending(node: NodeProcess, seconds: number): Promise<v
   await Promise.all([node.restart(), sleep(seconds * 1_000)]);
 }
 
-it(
-  'a listener who is killed while tipping pays host and app what was tipped, once',
-  async () => {
-    const [listener, host, app] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
-    const to = [`${host.id}:90`, `${app.id}:10`];
-    for (let tip = 0; tip < TIPS; tip++) {
-      await listener.client.tip({ amountMsat: TIP_MSAT, to, podcast: 'Mere Mortals', ts: tip });
-      if (tip % 4 === 3) await crashBeforeSending(listener, 4);
-    }
-    let seconds = 4;
-    await waitUntil('all tips are sent', TIMEOUT_MS, async () => {
-      await sleep(1_000);
-      const { tips } = await listener.client.tips({});
-      // A tip that was due before the peer was back waits for a later minute.
-      if (tips.length > 0) await crashBeforeSending(listener, (seconds += 2));
-      return tips.length === 0 ? undefined : tips.map(({ problem = 'no problem' }) => problem).join(', ');
-    });
-    // Each tip is split by itself: the host's 900,000.9 msat are rounded down, and the app gets the rest.
-    expect([await received(host), await received(app)]).toEqual([900_000n * BigInt(TIPS), 100_001n * BigInt(TIPS)]);
-    expect(cluster.failed).toEqual([]);
-  },
-  TIMEOUT_MS,
-);
+it('a listener who is killed while tipping pays host and app what was tipped, once', async () => {
+  const [listener, host, app] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess];
+  const to = [`${host.id}:90`, `${app.id}:10`];
+  for (let tip = 0; tip < TIPS; tip++) {
+    await listener.client.tip({ amountMsat: TIP_MSAT, to, podcast: 'Mere Mortals', ts: tip });
+    if (tip % 4 === 3) await crashBeforeSending(listener, 4);
+  }
+  let seconds = 4;
+  await waitUntil('all tips are sent', TIMEOUT_MS, async () => {
+    await sleep(1_000);
+    const { tips } = await listener.client.tips({});
+    // A tip that was due before the peer was back waits for a later minute.
+    if (tips.length > 0) await crashBeforeSending(listener, (seconds += 2));
+    return tips.length === 0 ? undefined : tips.map(({ problem = 'no problem' }) => problem).join(', ');
+  });
+  // Each tip is split by itself: the host's 900,000.9 msat are rounded down, and the app gets the rest.
+  expect([await received(host), await received(app)]).toEqual([900_000n * BigInt(TIPS), 100_001n * BigInt(TIPS)]);
+  expect(cluster.failed).toEqual([]);
+});

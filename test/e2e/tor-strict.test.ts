@@ -34,16 +34,12 @@ const isInside = Object.keys(networkInterfaces()).includes('near') && process.en
 const isPossible =
   !isInside && spawnSync('unshare', inNamespace('strace -f --seccomp-bpf -e trace=bind true')).status === 0;
 
-it.runIf(isPossible)(
-  'the strict mode holds in a network namespace (needs unshare, ip and strace)',
-  { timeout: 600_000 },
-  async () => {
-    const command = 'exec node node_modules/vitest/vitest.mjs run test/e2e/tor-strict.test.ts';
-    const env = { ...process.env, TOR_TEST_NAMESPACE: '1', NO_COLOR: '1' };
-    const { stdout } = await promisify(execFile)('unshare', inNamespace(command), { cwd: repo, env });
-    expect(stdout).toMatch(/Tests +3 passed/);
-  },
-);
+it.runIf(isPossible)('the strict mode holds in a network namespace (needs unshare, ip and strace)', async () => {
+  const command = 'exec node node_modules/vitest/vitest.mjs run test/e2e/tor-strict.test.ts';
+  const env = { ...process.env, TOR_TEST_NAMESPACE: '1', NO_COLOR: '1' };
+  const { stdout } = await promisify(execFile)('unshare', inNamespace(command), { cwd: repo, env });
+  expect(stdout).toMatch(/Tests +3 passed/);
+});
 
 const ONION = onionHostOf(new Uint8Array(32));
 const idOf = (index: number): string => hexOf(secp256k1.publicKey(new Uint8Array(32).fill(index + 1)));
@@ -111,24 +107,20 @@ async function traced(
   };
 }
 
-it.runIf(isInside)(
-  'a strict daemon reaches only Tor and its chain, with Tor up and down',
-  { timeout: 300_000 },
-  async () => {
-    const { bound, reached, torPorts, chain } = await traced('strict', async (node, tor) => {
-      await giveAddresses(node, Object.keys(PEERS));
-      const others = ['bootstrap.test:9736', 'tower.test:9911', '203.0.113.53:53', 'pay.test:443'];
-      await expect
-        .poll(() => new Set(tor.requests.map(({ target }) => target)))
-        .toEqual(new Set([...Object.values(PEERS).filter((target) => target !== undefined), ...others]));
-      expect((await node.client.getinfo()).addresses.filter((address) => !address.includes('onion'))).toEqual([]);
-      await tor.stop();
-      await giveAddresses(node, Object.keys(PEERS));
-    });
-    expect(reached.toSorted()).toEqual([...torPorts, chain].toSorted());
-    expect(bound.toSorted()).toEqual([0, 9735, 9736, 9911].map((port) => `127.0.0.1:${port}`));
-  },
-);
+it.runIf(isInside)('a strict daemon reaches only Tor and its chain, with Tor up and down', async () => {
+  const { bound, reached, torPorts, chain } = await traced('strict', async (node, tor) => {
+    await giveAddresses(node, Object.keys(PEERS));
+    const others = ['bootstrap.test:9736', 'tower.test:9911', '203.0.113.53:53', 'pay.test:443'];
+    await expect
+      .poll(() => new Set(tor.requests.map(({ target }) => target)))
+      .toEqual(new Set([...Object.values(PEERS).filter((target) => target !== undefined), ...others]));
+    expect((await node.client.getinfo()).addresses.filter((address) => !address.includes('onion'))).toEqual([]);
+    await tor.stop();
+    await giveAddresses(node, Object.keys(PEERS));
+  });
+  expect(reached.toSorted()).toEqual([...torPorts, chain].toSorted());
+  expect(bound.toSorted()).toEqual([0, 9735, 9736, 9911].map((port) => `127.0.0.1:${port}`));
+});
 
 /** Starts a Bitcoin node of signet on loopback, which greets and names the node at `ONION`. Returns its port. */
 async function bitcoinNode(): Promise<number> {
@@ -164,7 +156,6 @@ async function bitcoinNode(): Promise<number> {
 
 it.runIf(isInside)(
   'a strict light node hands the DNS seeds and the Bitcoin peers that they lead to only to Tor',
-  { timeout: 300_000 },
   async () => {
     const { seeds, port } = BITCOIN_NETWORKS.signet;
     const names = seeds.flatMap((seed) => [`${seed}:${port}`, `x49.${seed}:${port}`]);
@@ -183,7 +174,7 @@ it.runIf(isInside)(
   },
 );
 
-it.runIf(isInside)('the same trace shows what leaves a daemon in the onion mode', { timeout: 300_000 }, async () => {
+it.runIf(isInside)('the same trace shows what leaves a daemon in the onion mode', async () => {
   const { bound, reached } = await traced('onion', async (node) => {
     await giveAddresses(node, ['203.0.113.5:9735', '/dns4/four.test/tcp/9736']);
     const { addresses, tor } = await node.client.getinfo();

@@ -8,12 +8,12 @@ import { ungrouped } from '../../src/common/amounts.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 import { Reader } from '../harness/docs/reader.ts';
 
-beforeAll(() => compilePrograms(), 300_000);
+beforeAll(() => compilePrograms());
 
 const satIn = (balance: string, row: string): number =>
   Number(new RegExp(`${row} +([0-9]+)`).exec(ungrouped(balance))?.[1]);
 
-it('the README leads from a cluster to an audit, and its test mesh pays', { timeout: 400_000 }, async () => {
+it('the README leads from a cluster to an audit, and its test mesh pays', async () => {
   const readme = readFileSync(join(repo, 'README.md'), 'utf8');
   expect(readme.trimEnd().split('\n').length).toBeLessThanOrEqual(110);
   const reader = await Reader.start();
@@ -29,22 +29,18 @@ it('the README leads from a cluster to an audit, and its test mesh pays', { time
   expect((await ran).stdout).toBe('true\n');
 });
 
-it(
-  'the tutorial leads to a channel and its audit, and a restore brings the money back',
-  { timeout: 400_000 },
-  async () => {
-    const reader = await Reader.start();
-    await reader.follow('docs/start.md');
-    await reader.follow('docs/operating/backup.md');
+it('the tutorial leads to a channel and its audit, and a restore brings the money back', async () => {
+  const reader = await Reader.start();
+  await reader.follow('docs/start.md');
+  await reader.follow('docs/operating/backup.md');
 
-    const balances = reader.printed.filter(({ command }) => command === 'runnel balance').map(({ output }) => output);
-    const [before = '', after = ''] = balances.slice(-2);
-    const lostSat =
-      satIn(before, 'on chain, confirmed') + satIn(before, 'channels, local') - satIn(after, 'on chain, confirmed');
-    expect(satIn(before, 'channels, local')).toBe(50_000);
-    expect(lostSat).toBeGreaterThan(0);
-    expect(lostSat).toBeLessThan(5_000);
-    const firstStart = reader.terminals.find(({ text }) => text.startsWith('Passphrase of the seed'));
-    expect(firstStart?.text).not.toMatch(/seed is not new|correct horse/);
-  },
-);
+  const balances = reader.printed.filter(({ command }) => command === 'runnel balance').map(({ output }) => output);
+  const [before = '', after = ''] = balances.slice(-2);
+  const lostSat =
+    satIn(before, 'on chain, confirmed') + satIn(before, 'channels, local') - satIn(after, 'on chain, confirmed');
+  expect(satIn(before, 'channels, local')).toBe(50_000);
+  expect(lostSat).toBeGreaterThan(0);
+  expect(lostSat).toBeLessThan(5_000);
+  const firstStart = reader.terminals.find(({ text }) => text.startsWith('Passphrase of the seed'));
+  expect(firstStart?.text).not.toMatch(/seed is not new|correct horse/);
+});

@@ -4,7 +4,7 @@ import { startTestCluster } from '../harness/cluster/programs.ts';
 it.for([
   { what: 'the address on which they listen', flags: [], isListed: true },
   { what: 'no address with --lightning-unlisted', flags: ['--lightning-unlisted'], isListed: false },
-])('nodes announce $what', { timeout: 180_000 }, async ({ flags, isListed }) => {
+])('nodes announce $what', async ({ flags, isListed }) => {
   const cluster = await startTestCluster(2, [{ opener: 0, accepter: 1, capacitySat: 1_000_000n }], flags);
   onTestFinished(() => cluster.stop());
   const [alice, bob] = cluster.nodes;

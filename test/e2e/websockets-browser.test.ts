@@ -26,7 +26,7 @@ const page = `
   };`;
 
 describeInBrowser('libp2p in a browser', () => {
-  it('connects to a node over a WebSocket', { timeout: 120_000 }, async () => {
+  it('connects to a node over a WebSocket', async () => {
     const [node] = await nodes(1, () => ({ listen: ['/ip4/127.0.0.1/tcp/0/ws'] }));
     onTestFinished(stopAll);
     const stdin = { contents: page, resolveDir: import.meta.dirname };

@@ -3,6 +3,7 @@ import axe from 'axe-core';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { describe } from 'vitest';
 import { findChromium, startBrowser } from '../../scripts/bench/viewer/chromium.ts';
+import { PATIENCE_MS } from './time-limits.ts';
 
 export { findChromium, startBrowser };
 
@@ -54,7 +55,7 @@ export class Visitor {
     });
     const visitor = new Visitor(await context.newPage());
     // Before a test's own time is up, so that it says what was waited for.
-    visitor.page.setDefaultTimeout(20_000);
+    visitor.page.setDefaultTimeout(PATIENCE_MS);
     visitor.#watch(link);
     await visitor.page.goto(link);
     return visitor;

@@ -16,7 +16,6 @@ import { hashOf } from '../harness/foreign/invoice-hash.ts';
 import type { Lnd } from '../harness/foreign/lnd.ts';
 import { coreLightning, lnd } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 400_000;
 const WAIT_MS = 150_000;
 const AMOUNT = 12_345_678n;
 
@@ -75,8 +74,8 @@ for (const program of [lnd, coreLightning]) {
         }
         return undefined;
       });
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     /** The paths of `c` are: from the foreign node; from `a` over `b`; from `a` over the foreign node. */
     async function invoiceOfC(index: number): Promise<string> {
@@ -95,13 +94,13 @@ for (const program of [lnd, coreLightning]) {
       ['begins', 0],
       ['is inside', 2],
     ])("the foreign node %s Runnel's path", (_, index) => {
-      it('and forwards a payment', { timeout: WAIT_MS }, async () => {
+      it('and forwards a payment', async () => {
         const invoice = await invoiceOfC(index);
         expect(await a.client.pay({ invoice })).toMatchObject({ status: 'succeeded', attempts: [{}] });
         await expectPaid(c, invoice);
       });
 
-      it('and passes a failure back', { timeout: WAIT_MS }, async () => {
+      it('and passes a failure back', async () => {
         const invoice = await invoiceOfC(index);
         await c.client.cancelinvoice({ paymentHash: hashOf(invoice) });
         const { attempts } = await a.client.pay({ invoice });
@@ -109,7 +108,7 @@ for (const program of [lnd, coreLightning]) {
       });
     });
 
-    describe.runIf(program === lnd)('lnd', { timeout: WAIT_MS }, () => {
+    describe.runIf(program === lnd)('lnd', () => {
       it('pays over a path of three Runnel nodes', async () => {
         const invoice = await invoiceOfC(1);
         expect(await foreignPaysInvoice(world, invoice)).toMatchObject({ status: 'succeeded' });

@@ -9,7 +9,6 @@ import { otherSide, type Due, type Side } from '../harness/ldk/books.ts';
 import { EndingsWorld, type Pending, type Started } from '../harness/ldk/endings.ts';
 import { lightningAddress } from '../harness/ldk/nodes.ts';
 
-const TIMEOUT_MS = 180_000;
 const WAIT_MS = 60_000;
 /**
  * What Runnel and LDK think right, in sat per kw; a real bitcoind on regtest knows nothing, and Runnel falls back on
@@ -24,8 +23,8 @@ beforeAll(async () => {
   world = await EndingsWorld.start();
   world.ldk.setFeerate(LDK_FEERATE);
   await world.setRunnelFeerate(RUNNEL_FEERATE);
-}, TIMEOUT_MS);
-afterAll(() => world?.interop.stop(), TIMEOUT_MS);
+});
+afterAll(() => world?.interop.stop());
 
 interface Close {
   readonly opener: Side;
@@ -107,21 +106,13 @@ const HTLCS: readonly Pending[] = [
 ];
 
 describe.each(['runnel', 'ldk'] as const)('a channel that %s opened ends as both agree', (opener) => {
-  it.each(['runnel', 'ldk'] as const)(
-    'where %s begins, and both think otherwise of the fee',
-    async (beginner) => {
-      await playClose({ opener, beginner, htlcs: [] });
-    },
-    TIMEOUT_MS,
-  );
+  it.each(['runnel', 'ldk'] as const)('where %s begins, and both think otherwise of the fee', async (beginner) => {
+    await playClose({ opener, beginner, htlcs: [] });
+  });
 
-  it(
-    'where the other begins, once the HTLCs that pend are resolved, over a restart',
-    async () => {
-      await playClose({ opener, beginner: otherSide(opener), htlcs: HTLCS });
-    },
-    TIMEOUT_MS,
-  );
+  it('where the other begins, once the HTLCs that pend are resolved, over a restart', async () => {
+    await playClose({ opener, beginner: otherSide(opener), htlcs: HTLCS });
+  });
 });
 
 /**

@@ -6,8 +6,6 @@ import { runnelPays } from '../harness/foreign/foreign-payments.ts';
 import { ForeignWorld } from '../harness/foreign/foreign-world.ts';
 import { coreLightning } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 300_000;
-
 describe.skipIf(coreLightning.path === undefined || bitcoind === undefined)(
   'a peer that answers pings and never revokes',
   () => {
@@ -16,25 +14,21 @@ describe.skipIf(coreLightning.path === undefined || bitcoind === undefined)(
     beforeAll(async () => {
       world = await ForeignWorld.start(coreLightning);
       await world.open('runnel');
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
-    it(
-      'is connected with anew, and then takes the payment that waited',
-      async () => {
-        const { runnel, foreign } = world;
-        const stalled = execFileSync('pgrep', ['-g', `${foreign.process.pid}`, '-f', 'lightning_channeld'], {
-          encoding: 'utf8',
-        })
-          .trim()
-          .split('\n')
-          .map(Number);
-        for (const pid of stalled) process.kill(pid, 'SIGSTOP');
-        const paid = await runnel.client.pay({ invoice: await foreign.invoice(5_000_000n), timeoutSeconds: 180 });
-        expect(paid).toMatchObject({ status: 'succeeded' });
-        await runnelPays(world, 1_000_000n);
-      },
-      TIMEOUT_MS,
-    );
+    it('is connected with anew, and then takes the payment that waited', async () => {
+      const { runnel, foreign } = world;
+      const stalled = execFileSync('pgrep', ['-g', `${foreign.process.pid}`, '-f', 'lightning_channeld'], {
+        encoding: 'utf8',
+      })
+        .trim()
+        .split('\n')
+        .map(Number);
+      for (const pid of stalled) process.kill(pid, 'SIGSTOP');
+      const paid = await runnel.client.pay({ invoice: await foreign.invoice(5_000_000n), timeoutSeconds: 180 });
+      expect(paid).toMatchObject({ status: 'succeeded' });
+      await runnelPays(world, 1_000_000n);
+    });
   },
 );

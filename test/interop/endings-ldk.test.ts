@@ -3,68 +3,54 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { EndingsWorld } from '../harness/ldk/endings.ts';
 import { playForcedEnd } from '../harness/ldk/forced-end.ts';
 
-const TIMEOUT_MS = 180_000;
-
 let world: EndingsWorld;
 
 beforeAll(async () => {
   world = await EndingsWorld.start();
-}, TIMEOUT_MS);
-afterAll(() => world?.interop.stop(), TIMEOUT_MS);
+});
+afterAll(() => world?.interop.stop());
 
 /*
  * LDK has but one HTLC of its own at a time that is worth an output, claimed here and expired there: where two wait for their expiry and
  * the peer claims one, LDK 0.1 may never claim the other, on its own commitment as on Runnel's.
  */
 describe('LDK closes by force', () => {
-  it(
-    'a channel that Runnel opened',
-    async () => {
-      await playForcedEnd(world, {
-        opener: 'runnel',
-        closer: 'ldk',
-        htlcs: [
-          { from: 'runnel', amountMsat: 11_000_000n, isClaimed: true },
-          { from: 'runnel', amountMsat: 12_000_000n, isClaimed: false },
-          { from: 'ldk', amountMsat: 13_000_000n, isClaimed: true },
-          { from: 'ldk', amountMsat: 200_000n, isClaimed: false },
-        ],
-      });
-    },
-    TIMEOUT_MS,
-  );
+  it('a channel that Runnel opened', async () => {
+    await playForcedEnd(world, {
+      opener: 'runnel',
+      closer: 'ldk',
+      htlcs: [
+        { from: 'runnel', amountMsat: 11_000_000n, isClaimed: true },
+        { from: 'runnel', amountMsat: 12_000_000n, isClaimed: false },
+        { from: 'ldk', amountMsat: 13_000_000n, isClaimed: true },
+        { from: 'ldk', amountMsat: 200_000n, isClaimed: false },
+      ],
+    });
+  });
 
-  it(
-    'a channel that it opened',
-    async () => {
-      await playForcedEnd(world, {
-        opener: 'ldk',
-        closer: 'ldk',
-        htlcs: [
-          { from: 'runnel', amountMsat: 21_000_000n, isClaimed: true },
-          { from: 'runnel', amountMsat: 22_000_000n, isClaimed: false },
-          { from: 'ldk', amountMsat: 24_000_000n, isClaimed: false },
-          { from: 'runnel', amountMsat: 300_000n, isClaimed: false },
-        ],
-      });
-    },
-    TIMEOUT_MS,
-  );
+  it('a channel that it opened', async () => {
+    await playForcedEnd(world, {
+      opener: 'ldk',
+      closer: 'ldk',
+      htlcs: [
+        { from: 'runnel', amountMsat: 21_000_000n, isClaimed: true },
+        { from: 'runnel', amountMsat: 22_000_000n, isClaimed: false },
+        { from: 'ldk', amountMsat: 24_000_000n, isClaimed: false },
+        { from: 'runnel', amountMsat: 300_000n, isClaimed: false },
+      ],
+    });
+  });
 
-  it(
-    'a channel while Runnel is down',
-    async () => {
-      await playForcedEnd(world, {
-        opener: 'runnel',
-        closer: 'ldk',
-        isOtherAway: true,
-        htlcs: [
-          { from: 'runnel', amountMsat: 31_000_000n, isClaimed: true },
-          { from: 'runnel', amountMsat: 32_000_000n, isClaimed: false },
-          { from: 'ldk', amountMsat: 33_000_000n, isClaimed: true },
-        ],
-      });
-    },
-    TIMEOUT_MS,
-  );
+  it('a channel while Runnel is down', async () => {
+    await playForcedEnd(world, {
+      opener: 'runnel',
+      closer: 'ldk',
+      isOtherAway: true,
+      htlcs: [
+        { from: 'runnel', amountMsat: 31_000_000n, isClaimed: true },
+        { from: 'runnel', amountMsat: 32_000_000n, isClaimed: false },
+        { from: 'ldk', amountMsat: 33_000_000n, isClaimed: true },
+      ],
+    });
+  });
 });

@@ -11,7 +11,6 @@ import { compilePrograms } from '../harness/cluster/programs.ts';
 import { lnd } from '../harness/foreign/programs.ts';
 import { hasPostgres } from '../harness/postgres/postgres.ts';
 
-const TIMEOUT_MS = 400_000;
 /** lnd logs one of these if it sends or gets an error or a warning, or finds the peer's state wrong. */
 const COMPLAINT = /failing link|remote error|received (warning|error)|data loss|force clos|unable to synchronize/i;
 const REESTABLISHED = /received re-establishment message from remote side/gi;
@@ -49,9 +48,8 @@ async function killAndHandOver({ cluster, machines, peer }: Site): Promise<void>
 
 describe.skipIf(lnd.path === undefined || bitcoind === undefined || !hasPostgres)(
   'lnd as the peer of a node with a standby',
-  { timeout: TIMEOUT_MS },
   () => {
-    beforeAll(() => compilePrograms(), TIMEOUT_MS);
+    beforeAll(() => compilePrograms());
 
     it('sees only a reconnection when each leader dials it from another address', () =>
       withSite({ hops: 1, standbys: 1, hasLnd: true }, killAndHandOver));

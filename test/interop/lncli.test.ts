@@ -15,7 +15,6 @@ import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
 const lncli = process.env.RUNNEL_LNCLI;
-const TIMEOUT_MS = 300_000;
 const PATIENCE = { timeout: 60_000, interval: 500 };
 
 /** The fields that may have a value with lnd, but not with Runnel. */
@@ -56,7 +55,7 @@ function filled(value: unknown, path = ''): string[] {
   );
 }
 
-describe.skipIf(lncli === undefined)('lncli', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(lncli === undefined)('lncli', () => {
   let mesh: TestMesh;
   let folder: string;
   let alice: Side;
@@ -88,8 +87,8 @@ describe.skipIf(lncli === undefined)('lncli', { timeout: TIMEOUT_MS }, () => {
     alice = { id: mesh.node('alice').nodeId, command: [lncli!, ...flags] };
     bob = { id: mesh.node('bob').nodeId, command: [ownCommandPath(host.state.dataDir('bob'))] };
     for (const name of ['alice', 'bob']) await mesh.faucet(name, 5_000_000n);
-  }, TIMEOUT_MS);
-  afterAll(() => mesh?.stop(), TIMEOUT_MS);
+  });
+  afterAll(() => mesh?.stop());
 
   it('describes the node', async () => {
     const [ours, theirs] = await both(() => ['getinfo']);

@@ -38,18 +38,14 @@ async function answersOf(pair: Pair): Promise<Steps> {
   }
 }
 
-it.skipIf(lnd.path === undefined || bitcoind === undefined)(
-  'lnd answers as recorded',
-  { timeout: 600_000 },
-  async () => {
-    const steps = await answersOf(await startLndPair(lnd.path!));
-    const lines = Object.entries(steps).map(([step, answer]) => `${JSON.stringify(step)}: ${JSON.stringify(answer)}`);
-    if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);
-    expect(unexplained(differences(recorded(), steps))).toEqual([]);
-  },
-);
+it.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd answers as recorded', async () => {
+  const steps = await answersOf(await startLndPair(lnd.path!));
+  const lines = Object.entries(steps).map(([step, answer]) => `${JSON.stringify(step)}: ${JSON.stringify(answer)}`);
+  if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);
+  expect(unexplained(differences(recorded(), steps))).toEqual([]);
+});
 
-it('Runnel answers as lnd does, except as the reference says', { timeout: 300_000 }, async () => {
+it('Runnel answers as lnd does, except as the reference says', async () => {
   const found = differences(recorded(), await answersOf(await startRunnelPair()));
   expect(unexplained(found)).toEqual([]);
   expect(allowed.filter((row) => !found.some((difference) => allows(row, difference)))).toEqual([]);

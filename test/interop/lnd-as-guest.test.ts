@@ -13,13 +13,12 @@ import { ForeignWorld, type RunnelChannel } from '../harness/foreign/foreign-wor
 import { Lnd } from '../harness/foreign/lnd.ts';
 import { lnd } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 300_000;
 const patiently = { timeout: 60_000, interval: 200 };
 /** lnd's sessions pay 2,500 sat/kw, and it weighs a penalty of `to_local` and `to_remote` to a P2TR address at 812. */
 const PENALTY_FEE_SAT = 2_030n;
 const ANCHORS_SAT = 660n;
 
-describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a guest', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a guest', () => {
   /** Its Runnel node is the cheater. */
   let world: ForeignWorld;
   let guest: Lnd;
@@ -63,9 +62,9 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd as a gues
     await guest.open({ nodeId: tower.id, fundingSat: 500_000n, pushMsat: 0n });
     await intoBlock(world);
     channel = await world.open('runnel');
-  }, TIMEOUT_MS);
+  });
 
-  afterAll(() => world?.stop(), TIMEOUT_MS);
+  afterAll(() => world?.stop());
 
   it('is refused until it has paid, and then gets a session for legacy channels and one for anchors', async () => {
     const [address = '', invoice = ''] = (await runnel('tower', 'invite', 'lnd', '--price', '5000')).split('\n');

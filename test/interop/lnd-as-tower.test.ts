@@ -15,12 +15,11 @@ import { lnd } from '../harness/foreign/programs.ts';
 import { Site } from '../harness/foreign/site.ts';
 import { stolenSat } from '../harness/towers/guarded.ts';
 
-const TIMEOUT_MS = 300_000;
 const patiently = { timeout: 90_000, interval: 200 };
 /** lnd weighs a penalty to a P2WPKH address at 487, and the session's feerate is 25,000 sat/kw. */
 const PENALTY_FEE_SAT = 12_175n;
 
-describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower", { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower", () => {
   let site: Site;
   let tower: Lnd;
   let bob: NodeProcess;
@@ -72,9 +71,9 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
     await chain.mine(100);
     const [port] = await freePorts(1);
     tower = await Lnd.start(site.placeFor(lnd), ['--watchtower.active', `--watchtower.listen=127.0.0.1:${port}`]);
-  }, TIMEOUT_MS);
+  });
 
-  afterAll(() => site?.stop(), TIMEOUT_MS);
+  afterAll(() => site?.stop());
 
   it('grants a session, and the owner learns which states it comes too late for', async () => {
     await mallory.client.connect({ nodeId: bob.id, address: bob.address });

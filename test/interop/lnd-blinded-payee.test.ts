@@ -9,7 +9,6 @@ import { ForeignWorld, type RunnelChannel } from '../harness/foreign/foreign-wor
 import type { Lnd } from '../harness/foreign/lnd.ts';
 import { lnd as program } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 300_000;
 const WAIT_MS = 150_000;
 const AMOUNT = 12_345_678n;
 
@@ -38,8 +37,8 @@ describe.skipIf(program.path === undefined || bitcoind === undefined)("Runnel pa
       const known = await Promise.all(ids.map((id) => lnd.policiesOf(id)));
       return known.join() === '2,2' ? undefined : `it knows ${known.join()}`;
     });
-  }, TIMEOUT_MS);
-  afterAll(() => world?.stop(), TIMEOUT_MS);
+  });
+  afterAll(() => world?.stop());
 
   /** Makes an invoice whose path has so many hops after its first node, and comes over that channel, if any. */
   async function blinded(hops: number, channel?: string, more: object = {}): Promise<string> {

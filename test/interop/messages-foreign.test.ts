@@ -22,7 +22,7 @@ const PATIENT = { timeoutSeconds: 90 };
 
 const lacksOne = [coreLightning, eclair, lnd].some(({ path }) => path === undefined);
 
-describe.skipIf(lacksOne)('onion messages among five implementations', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(lacksOne)('onion messages among five implementations', () => {
   let world: ForeignWorld;
   let first: NodeProcess;
   let second: NodeProcess;
@@ -85,7 +85,7 @@ describe.skipIf(lacksOne)('onion messages among five implementations', { timeout
       const named = nodes.flatMap(({ alias }) => alias ?? []);
       return channels.length === 6 && named.length === 6 ? undefined : `${channels.length} channels, ${named.join()}`;
     });
-  }, TIMEOUT_MS);
+  });
   afterAll(() => world?.stop());
 
   it.each([10, 30_000])('carry %i bytes through the other four, and the reply back', async (bytes) => {

@@ -34,7 +34,7 @@ const runnel = (node: NodeProcess, ...args: string[]): Promise<{ status: unknown
     );
   });
 
-describe('onion messages with LDK', { timeout: TIMEOUT_MS }, () => {
+describe('onion messages with LDK', () => {
   let world: Interop;
   let alice: NodeProcess;
   let bob: NodeProcess;
@@ -59,7 +59,7 @@ describe('onion messages with LDK', { timeout: TIMEOUT_MS }, () => {
       }
       return beside.knowsChannel(besideScid) && middle.knowsChannel(besideScid) ? undefined : 'LDK lacks a channel';
     });
-  }, TIMEOUT_MS);
+  });
   afterAll(() => world?.stop());
 
   it('pass through Runnel and LDK, for people at the command line', async () => {

@@ -6,7 +6,6 @@ import { startMesh, type TestMesh } from '../../src/devnet/testing/testing.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
-const TIMEOUT_MS = 400_000;
 const PATIENCE = { timeout: 120_000, interval: 1_000 };
 const FEE = { feeBaseMsat: 2_000n, feePpm: 0 };
 
@@ -15,7 +14,7 @@ const found = implementations.filter((implementation) => findProgram(implementat
 const line = ['alice', ...found, 'bob'];
 const before = (name: string): string => line[line.indexOf(name) - 1]!;
 
-describe.skipIf(found.length === 0 || bitcoind === undefined)('a mixed mesh', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(found.length === 0 || bitcoind === undefined)('a mixed mesh', () => {
   let mesh: TestMesh;
   const pay = async (from: string, to: string) => {
     const { invoice } = await mesh.node(to).invoice({ amountMsat: 1_234_567n });
@@ -32,8 +31,8 @@ describe.skipIf(found.length === 0 || bitcoind === undefined)('a mixed mesh', { 
       nodes: ['alice', ...found.map((implementation) => ({ name: implementation, implementation })), 'bob'],
       channels: line.slice(1).map((to) => ({ from: before(to), to, policies: { [before(to)]: FEE } })),
     });
-  }, TIMEOUT_MS);
-  afterAll(() => mesh?.stop(), TIMEOUT_MS);
+  });
+  afterAll(() => mesh?.stop());
 
   it('pays through all of them, at the fees of its topology', async () => {
     const fees = async () =>

@@ -11,11 +11,10 @@ import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop } from '../harness/ldk/nodes.ts';
 
-const TIMEOUT_MS = 180_000;
 const WAIT_MS = 60_000;
 const AMOUNT = 12_345_678n;
 
-describe('offers with LDK', { timeout: TIMEOUT_MS }, () => {
+describe('offers with LDK', () => {
   let interop: Interop;
   let hub: NodeProcess, ann: NodeProcess, hidden: NodeProcess;
   let ldk: LdkNode, inner: LdkNode;
@@ -42,8 +41,8 @@ describe('offers with LDK', { timeout: TIMEOUT_MS }, () => {
       }
       return undefined;
     });
-  }, TIMEOUT_MS);
-  afterAll(() => interop?.stop(), TIMEOUT_MS);
+  });
+  afterAll(() => interop?.stop());
 
   /** Returns the nodes at which the blinded paths of a payment began. */
   async function pay(payer: NodeProcess, offer: string): Promise<(string | undefined)[]> {

@@ -9,7 +9,6 @@ import { waitUntil } from '../../src/devnet/cluster/wait.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop, lightningAddress } from '../harness/ldk/nodes.ts';
 
-const TIMEOUT_MS = 180_000;
 const WAIT_MS = 60_000;
 
 let interop: Interop;
@@ -35,8 +34,8 @@ beforeAll(async () => {
   const settings = `[channel]\nmax_funding_sat = 100000000\nzero_conf_peers = ["${trusted.nodeId}"]\n`;
   writeFileSync(join(runnel.options.dataDir, 'runneld.toml'), settings);
   await runnel.restart();
-}, TIMEOUT_MS);
-afterAll(() => interop?.stop(), TIMEOUT_MS);
+});
+afterAll(() => interop?.stop());
 
 async function isUsable(ldk: LdkNode, numChannels: number): Promise<void> {
   await waitUntil('both can use the channel', WAIT_MS, async () => {
@@ -46,7 +45,7 @@ async function isUsable(ldk: LdkNode, numChannels: number): Promise<void> {
   });
 }
 
-it('carries more than 2^32 msat over a large private channel', { timeout: TIMEOUT_MS }, async () => {
+it('carries more than 2^32 msat over a large private channel', async () => {
   const { address: closeTo } = await runnel.client.newaddress();
   await runnel.client.connect({ nodeId: other.nodeId, address: other.address });
   const { channelId } = await runnel.client.open({
@@ -65,7 +64,7 @@ it('carries more than 2^32 msat over a large private channel', { timeout: TIMEOU
   expect(await runnel.client.pay({ invoice })).toMatchObject({ status: 'succeeded' });
 });
 
-it('forwards over channels that no block has yet, by their aliases', { timeout: TIMEOUT_MS }, async () => {
+it('forwards over channels that no block has yet, by their aliases', async () => {
   await trusted.connect(runnel.id, await lightningAddress(runnel));
   const { channelId } = await trusted.openChannel(runnel.id, { fundingSat: 1_000_000n });
   await isUsable(trusted, 1);
@@ -83,7 +82,7 @@ it('forwards over channels that no block has yet, by their aliases', { timeout: 
   });
 });
 
-it('opens a zero-conf channel only if LDK trusts it', { timeout: TIMEOUT_MS }, async () => {
+it('opens a zero-conf channel only if LDK trusts it', async () => {
   const open = () => runnel.client.open({ nodeId: trusted.nodeId, amountSat: 1_000_000n, zeroConf: true });
   await expect(open()).rejects.toThrow('No zero confirmation channels accepted');
   trusted.trust(runnel.id);
@@ -93,6 +92,6 @@ it('opens a zero-conf channel only if LDK trusts it', { timeout: TIMEOUT_MS }, a
   expect(await runnel.client.pay({ invoice })).toMatchObject({ status: 'succeeded' });
 });
 
-it('closes to the promised addresses', { timeout: TIMEOUT_MS }, async () => {
+it('closes to the promised addresses', async () => {
   expect(await other.close(other.channels()[0]!.channelId)).toMatch(/cooperatively closed/);
 });

@@ -10,7 +10,6 @@ import { foreignPays, foreignPaysInvoice, runnelPays } from '../harness/foreign/
 import { ForeignWorld, type RunnelChannel, type Side } from '../harness/foreign/foreign-world.ts';
 import { coreLightning, eclair, lnd } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 300_000;
 const WAIT_MS = 40_000;
 const SIDES: readonly Side[] = ['runnel', 'foreign'];
 
@@ -36,8 +35,8 @@ for (const [program, openings] of [
       world = await ForeignWorld.start(program, openings.args);
       await configure('');
       await world.openBeyond('runnel', 'foreign');
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     async function fund(opener: Side, kind: Kind, closeTo?: string): Promise<string> {
       const { runnel, foreign, chain } = world;
@@ -104,26 +103,22 @@ for (const [program, openings] of [
       expect(await ldks.near.pay(theirs)).toMatchObject({ status: 'paid' });
     }
 
-    it.each(SIDES)('go by aliases if the %s node opens a private one', { timeout: TIMEOUT_MS }, async (opener) => {
+    it.each(SIDES)('go by aliases if the %s node opens a private one', async (opener) => {
       const channel = await open(opener, { fundingSat: 1_000_000n, isPrivate: true });
       expect(channel.channelType).toContain('option_scid_alias');
       await forwardByAliases(channel);
       await close(channel);
     });
 
-    it.each(SIDES)(
-      'are large and keep the address that the %s node promises',
-      { timeout: TIMEOUT_MS },
-      async (opener) => {
-        const closeTo = opener === 'runnel' ? await world.foreign.newAddress() : undefined;
-        const channel = await open(opener, { fundingSat: 50_000_000n, promises: true }, closeTo);
-        await runnelPays(world, 2n ** 32n + 1n);
-        await foreignPays(world, 2n ** 32n + 2n);
-        expect(await close(channel)).toContain(closeTo ?? channel.closeTo?.remote);
-      },
-    );
+    it.each(SIDES)('are large and keep the address that the %s node promises', async (opener) => {
+      const closeTo = opener === 'runnel' ? await world.foreign.newAddress() : undefined;
+      const channel = await open(opener, { fundingSat: 50_000_000n, promises: true }, closeTo);
+      await runnelPays(world, 2n ** 32n + 1n);
+      await foreignPays(world, 2n ** 32n + 2n);
+      expect(await close(channel)).toContain(closeTo ?? channel.closeTo?.remote);
+    });
 
-    it('are zero-conf only once each side trusts the other', { timeout: TIMEOUT_MS }, async () => {
+    it('are zero-conf only once each side trusts the other', async () => {
       const kind = { fundingSat: 1_000_000n, isZeroConf: true };
       await expect(fund('runnel', kind)).rejects.toThrow();
       await openings.trustRunnel(world);
@@ -133,27 +128,23 @@ for (const [program, openings] of [
         await ldk.until('its channel is back', () => ldk.channels().every(({ isUsable }) => isUsable));
     });
 
-    it.each(SIDES)(
-      'are used before any block if the %s node opens them so',
-      { timeout: TIMEOUT_MS },
-      async (opener) => {
-        // lnd has no hints for a channel that is to be announced.
-        const isPrivate = opener === 'runnel';
-        const channel = await open(opener, { fundingSat: 1_000_000n, isZeroConf: true, isPrivate });
-        expect(channel).toMatchObject({ zeroConf: 'unconfirmed', fundingConfirmations: 0 });
-        // Core Lightning 26.06 aborts at the first confirmation if it has less than it was pushed (`channel_record_open`).
-        await runnelPays(world, 10_000_000n);
-        if (isPrivate) await forwardByAliases(channel);
-        await world.mine(8);
-        await waitUntil('the channel has its place', WAIT_MS, async () => {
-          const { stateValue } = await world.runnel.client.channel({ channel: channel.channelId });
-          return JSON.stringify(stateValue).includes(isPrivate ? '"shallow"' : '"announced"')
-            ? undefined
-            : JSON.stringify(stateValue);
-        });
-        await runnelPays(world, 1_000_000n);
-        await close(channel);
-      },
-    );
+    it.each(SIDES)('are used before any block if the %s node opens them so', async (opener) => {
+      // lnd has no hints for a channel that is to be announced.
+      const isPrivate = opener === 'runnel';
+      const channel = await open(opener, { fundingSat: 1_000_000n, isZeroConf: true, isPrivate });
+      expect(channel).toMatchObject({ zeroConf: 'unconfirmed', fundingConfirmations: 0 });
+      // Core Lightning 26.06 aborts at the first confirmation if it has less than it was pushed (`channel_record_open`).
+      await runnelPays(world, 10_000_000n);
+      if (isPrivate) await forwardByAliases(channel);
+      await world.mine(8);
+      await waitUntil('the channel has its place', WAIT_MS, async () => {
+        const { stateValue } = await world.runnel.client.channel({ channel: channel.channelId });
+        return JSON.stringify(stateValue).includes(isPrivate ? '"shallow"' : '"announced"')
+          ? undefined
+          : JSON.stringify(stateValue);
+      });
+      await runnelPays(world, 1_000_000n);
+      await close(channel);
+    });
   });
 }

@@ -6,9 +6,7 @@ import type { CoreLightning } from '../harness/foreign/core-lightning.ts';
 import { ForeignWorld } from '../harness/foreign/foreign-world.ts';
 import { coreLightning as program } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 300_000;
-
-describe.skipIf(program.path === undefined || bitcoind === undefined)('payer proofs', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(program.path === undefined || bitcoind === undefined)('payer proofs', () => {
   let world: ForeignWorld;
   let cln: CoreLightning;
 
@@ -16,8 +14,8 @@ describe.skipIf(program.path === undefined || bitcoind === undefined)('payer pro
     world = await ForeignWorld.start(program);
     cln = world.foreign as CoreLightning;
     await world.open('runnel');
-  }, TIMEOUT_MS);
-  afterAll(() => world?.stop(), TIMEOUT_MS);
+  });
+  afterAll(() => world?.stop());
 
   it('of Runnel are valid for Core Lightning, whatever they show', async () => {
     const { client } = world.runnel;

@@ -10,7 +10,6 @@ import type { LdkChannel } from '../harness/ldk/channels.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop } from '../harness/ldk/nodes.ts';
 
-const TIMEOUT_MS = 180_000;
 const WAIT_MS = 60_000;
 const HTLCS = 20;
 
@@ -21,8 +20,8 @@ let ldk: LdkNode;
 beforeAll(async () => {
   interop = await Interop.start({ runnels: 1, ldks: 1 });
   [runnel, ldk] = [interop.cluster.nodes[0]!, interop.ldks[0]!];
-}, TIMEOUT_MS);
-afterAll(() => interop?.stop(), TIMEOUT_MS);
+});
+afterAll(() => interop?.stop());
 
 const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((total, amount) => total + amount, 0n);
 
@@ -65,167 +64,133 @@ describe.each([
 ] as const)('a channel that %s opens', (opener, open) => {
   let channel: LdkChannel;
 
-  it(
-    'is an anchor channel, usable, and announced by both',
-    async () => {
-      channel = await open();
-      expect(channel).toMatchObject({
-        channelType: '401000',
-        isUsable: true,
-        isAnnounced: true,
-        isOutbound: opener === 'LDK',
-      });
-      const scid = channel.shortChannelId!;
-      await ldk.until(
-        'LDK knows both policies',
-        () => ldk.policiesOf(scid) === 2 && ldk.aliasOf(runnel.id) === runnel.name,
-      );
-      await waitUntil('Runnel knows both policies', WAIT_MS, async () => {
-        const { channels, nodes } = await runnel.client.graph();
-        const known = channels.filter(({ policy1, policy2 }) => policy1 !== undefined && policy2 !== undefined);
-        return known.length >= 1 && nodes.length === 2
-          ? undefined
-          : `it knows ${known.length} channels and ${nodes.length} nodes`;
-      });
-    },
-    TIMEOUT_MS,
-  );
+  it('is an anchor channel, usable, and announced by both', async () => {
+    channel = await open();
+    expect(channel).toMatchObject({
+      channelType: '401000',
+      isUsable: true,
+      isAnnounced: true,
+      isOutbound: opener === 'LDK',
+    });
+    const scid = channel.shortChannelId!;
+    await ldk.until(
+      'LDK knows both policies',
+      () => ldk.policiesOf(scid) === 2 && ldk.aliasOf(runnel.id) === runnel.name,
+    );
+    await waitUntil('Runnel knows both policies', WAIT_MS, async () => {
+      const { channels, nodes } = await runnel.client.graph();
+      const known = channels.filter(({ policy1, policy2 }) => policy1 !== undefined && policy2 !== undefined);
+      return known.length >= 1 && nodes.length === 2
+        ? undefined
+        : `it knows ${known.length} channels and ${nodes.length} nodes`;
+    });
+  });
 
-  it(
-    'carries payments both ways, of dust and of more',
-    async () => {
-      for (const amountMsat of [1_000n, 353_999n, 354_000n, 25_000_001n]) {
-        await runnelPays(amountMsat);
-        await ldkPays(amountMsat);
-      }
-      await balancesAgree(channel);
-    },
-    TIMEOUT_MS,
-  );
+  it('carries payments both ways, of dust and of more', async () => {
+    for (const amountMsat of [1_000n, 353_999n, 354_000n, 25_000_001n]) {
+      await runnelPays(amountMsat);
+      await ldkPays(amountMsat);
+    }
+    await balancesAgree(channel);
+  });
 
-  it(
-    'carries payments without an invoice',
-    async () => {
-      expect(await runnel.client.keysend({ nodeId: ldk.nodeId, amountMsat: 1_234_567n })).toMatchObject({
-        status: 'succeeded',
-      });
-      expect(await ldk.keysend(runnel.id, 2_345_678n)).toMatchObject({ status: 'paid' });
-      await balancesAgree(channel);
-    },
-    TIMEOUT_MS,
-  );
+  it('carries payments without an invoice', async () => {
+    expect(await runnel.client.keysend({ nodeId: ldk.nodeId, amountMsat: 1_234_567n })).toMatchObject({
+      status: 'succeeded',
+    });
+    expect(await ldk.keysend(runnel.id, 2_345_678n)).toMatchObject({ status: 'paid' });
+    await balancesAgree(channel);
+  });
 
-  it(
-    'gives back what the payee refuses, and says why',
-    async () => {
+  it('gives back what the payee refuses, and says why', async () => {
+    ldk.holdPayments();
+    const refused = runnel.client.pay({ invoice: await ldk.invoice({ amountMsat: 5_000_000n }) });
+    await ldk.until('it waits', () => ldk.claimable.length === 1);
+    ldk.failHtlc(ldk.claimable[0]!.hash);
+    ldk.holdPayments(false);
+    expect(await refused).toMatchObject({
+      status: 'failed',
+      failure: { code: 'incorrect_or_unknown_payment_details' },
+    });
+
+    // Runnel takes an invoice's payment once.
+    const { invoice = '' } = await runnel.client.invoice({ amountMsat: 5_000_000n });
+    expect(await ldk.pay(invoice)).toMatchObject({ status: 'paid' });
+    const { failures } = (await ldk.pay(invoice)) as { failures: readonly string[] };
+    expect(failures.join()).toMatch(/IncorrectPaymentDetails|incorrect_or_unknown_payment_details/i);
+    await balancesAgree(channel);
+  });
+
+  it(`keeps ${HTLCS} HTLCs in flight over a lost connection`, async () => {
+    ldk.holdPayments();
+    const amounts = Array.from({ length: HTLCS }, (_, i) => 100_000n + BigInt(i) * 777_777n);
+    const before = await spendable(channel);
+    const paying = amounts.map(async (amountMsat) => runnel.client.pay({ invoice: await ldk.invoice({ amountMsat }) }));
+    await ldk.until('all wait', () => ldk.claimable.length === HTLCS);
+    ldk.disconnect(runnel.id);
+    await connected();
+    for (const { hash } of ldk.claimable) ldk.claim(hash);
+    // In the midst of what follows.
+    ldk.disconnect(runnel.id);
+    ldk.holdPayments(false);
+    expect((await Promise.all(paying)).map(({ status }) => status)).toEqual(amounts.map(() => 'succeeded'));
+    await balancesAgree(channel);
+    expect(before - (await spendable(channel))).toBe(sum(amounts));
+  });
+
+  it('goes on after a restart of either side with HTLCs in flight', async () => {
+    for (const restart of [
+      () => runnel.restart(),
+      () => ldk.restart(),
+      () => runnel.kill().then(() => runnel.restart()),
+    ]) {
       ldk.holdPayments();
-      const refused = runnel.client.pay({ invoice: await ldk.invoice({ amountMsat: 5_000_000n }) });
-      await ldk.until('it waits', () => ldk.claimable.length === 1);
-      ldk.failHtlc(ldk.claimable[0]!.hash);
-      ldk.holdPayments(false);
-      expect(await refused).toMatchObject({
-        status: 'failed',
-        failure: { code: 'incorrect_or_unknown_payment_details' },
-      });
-
-      // Runnel takes an invoice's payment once.
-      const { invoice = '' } = await runnel.client.invoice({ amountMsat: 5_000_000n });
-      expect(await ldk.pay(invoice)).toMatchObject({ status: 'paid' });
-      const { failures } = (await ldk.pay(invoice)) as { failures: readonly string[] };
-      expect(failures.join()).toMatch(/IncorrectPaymentDetails|incorrect_or_unknown_payment_details/i);
-      await balancesAgree(channel);
-    },
-    TIMEOUT_MS,
-  );
-
-  it(
-    `keeps ${HTLCS} HTLCs in flight over a lost connection`,
-    async () => {
-      ldk.holdPayments();
-      const amounts = Array.from({ length: HTLCS }, (_, i) => 100_000n + BigInt(i) * 777_777n);
       const before = await spendable(channel);
-      const paying = amounts.map(async (amountMsat) =>
-        runnel.client.pay({ invoice: await ldk.invoice({ amountMsat }) }),
-      );
-      await ldk.until('all wait', () => ldk.claimable.length === HTLCS);
-      ldk.disconnect(runnel.id);
+      // Its caller may go down with the node.
+      const paying = runnel.client.pay({ invoice: await ldk.invoice({ amountMsat: 3_000_000n }) }).catch(() => {});
+      await ldk.until('it waits', () => ldk.claimable.length === 1);
+      await restart();
       await connected();
-      for (const { hash } of ldk.claimable) ldk.claim(hash);
-      // In the midst of what follows.
-      ldk.disconnect(runnel.id);
+      ldk.claim(ldk.claimable[0]!.hash);
       ldk.holdPayments(false);
-      expect((await Promise.all(paying)).map(({ status }) => status)).toEqual(amounts.map(() => 'succeeded'));
+      await paying;
       await balancesAgree(channel);
-      expect(before - (await spendable(channel))).toBe(sum(amounts));
-    },
-    TIMEOUT_MS,
-  );
+      expect(before - (await spendable(channel))).toBe(3_000_000n);
+      await ldkPays(3_000_000n);
+    }
+  });
 
-  it(
-    'goes on after a restart of either side with HTLCs in flight',
-    async () => {
-      for (const restart of [
-        () => runnel.restart(),
-        () => ldk.restart(),
-        () => runnel.kill().then(() => runnel.restart()),
-      ]) {
-        ldk.holdPayments();
-        const before = await spendable(channel);
-        // Its caller may go down with the node.
-        const paying = runnel.client.pay({ invoice: await ldk.invoice({ amountMsat: 3_000_000n }) }).catch(() => {});
-        await ldk.until('it waits', () => ldk.claimable.length === 1);
-        await restart();
-        await connected();
-        ldk.claim(ldk.claimable[0]!.hash);
-        ldk.holdPayments(false);
-        await paying;
-        await balancesAgree(channel);
-        expect(before - (await spendable(channel))).toBe(3_000_000n);
-        await ldkPays(3_000_000n);
-      }
-    },
-    TIMEOUT_MS,
-  );
+  it.skipIf(chainKind === 'bitcoind')('takes over a feerate that the opener changes', async () => {
+    const before = ldk.channels().find(({ channelId }) => channelId === channel.channelId)!.feeratePerKw!;
+    const wanted = before * 3;
+    await interop.cluster.chain.rpc.call('setmockfees', [0.00001, (wanted * 4) / 100_000_000]);
+    ldk.setFeerate(wanted);
+    await interop.mine(1);
+    await ldk.until(
+      'LDK has another feerate',
+      () => (ldk.channels().find(({ channelId }) => channelId === channel.channelId)?.feeratePerKw ?? 0) > 2 * before,
+    );
+    await runnelPays(1_000_000n);
+    await ldkPays(1_000_000n);
+    await balancesAgree(channel);
+  });
 
-  it.skipIf(chainKind === 'bitcoind')(
-    'takes over a feerate that the opener changes',
-    async () => {
-      const before = ldk.channels().find(({ channelId }) => channelId === channel.channelId)!.feeratePerKw!;
-      const wanted = before * 3;
-      await interop.cluster.chain.rpc.call('setmockfees', [0.00001, (wanted * 4) / 100_000_000]);
-      ldk.setFeerate(wanted);
+  it('ends as both agree', async () => {
+    const [oursBefore, theirsBefore] = [(await runnel.client.balance()).onchain.confirmedSat, ldk.onchainSat()];
+    if (opener === 'LDK') await runnel.client.close({ channel: channel.channelId });
+    else void ldk.close(channel.channelId);
+    await waitUntil('the closing transaction is broadcast', WAIT_MS, async () =>
+      (await interop.cluster.chain.mempool()).length > 0 ? undefined : 'it is not',
+    );
+    await waitUntil('both have their money', WAIT_MS, async () => {
+      // LDK sweeps what it got once that is six deep.
       await interop.mine(1);
-      await ldk.until(
-        'LDK has another feerate',
-        () => (ldk.channels().find(({ channelId }) => channelId === channel.channelId)?.feeratePerKw ?? 0) > 2 * before,
-      );
-      await runnelPays(1_000_000n);
-      await ldkPays(1_000_000n);
-      await balancesAgree(channel);
-    },
-    TIMEOUT_MS,
-  );
-
-  it(
-    'ends as both agree',
-    async () => {
-      const [oursBefore, theirsBefore] = [(await runnel.client.balance()).onchain.confirmedSat, ldk.onchainSat()];
-      if (opener === 'LDK') await runnel.client.close({ channel: channel.channelId });
-      else void ldk.close(channel.channelId);
-      await waitUntil('the closing transaction is broadcast', WAIT_MS, async () =>
-        (await interop.cluster.chain.mempool()).length > 0 ? undefined : 'it is not',
-      );
-      await waitUntil('both have their money', WAIT_MS, async () => {
-        // LDK sweeps what it got once that is six deep.
-        await interop.mine(1);
-        const [ours, theirs] = [(await runnel.client.balance()).onchain.confirmedSat, ldk.onchainSat()];
-        return ours > oursBefore && theirs > theirsBefore
-          ? undefined
-          : `Runnel has ${ours - oursBefore} sat more, LDK ${theirs - theirsBefore}`;
-      });
-    },
-    TIMEOUT_MS,
-  );
+      const [ours, theirs] = [(await runnel.client.balance()).onchain.confirmedSat, ldk.onchainSat()];
+      return ours > oursBefore && theirs > theirsBefore
+        ? undefined
+        : `Runnel has ${ours - oursBefore} sat more, LDK ${theirs - theirsBefore}`;
+    });
+  });
 });
 
 /** Runnel's balance of the channel, in msat. */

@@ -8,7 +8,6 @@ import { runnelPays } from '../harness/foreign/foreign-payments.ts';
 import { ForeignWorld } from '../harness/foreign/foreign-world.ts';
 import { coreLightning, eclair, lnd } from '../harness/foreign/programs.ts';
 
-const TIMEOUT_MS = 300_000;
 const WAIT_MS = 60_000;
 
 describe.each([
@@ -16,15 +15,15 @@ describe.each([
   { program: coreLightning, args: [], stores: true },
   { program: eclair, args: ['-Declair.features.option_provide_storage=optional'], stores: true },
 ])('$program.name', ({ program, args, stores }) => {
-  describe.skipIf(program.path === undefined || bitcoind === undefined)('with Runnel', { timeout: TIMEOUT_MS }, () => {
+  describe.skipIf(program.path === undefined || bitcoind === undefined)('with Runnel', () => {
     let world: ForeignWorld;
     let started: Started;
 
     beforeAll(async () => {
       world = await ForeignWorld.start(program, args);
       started = await begin(world, 'runnel');
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     async function reconnect(): Promise<void> {
       await world.runnel.client.disconnect({ nodeId: world.foreign.nodeId, force: true });

@@ -7,8 +7,6 @@ import { afterEach, beforeEach } from 'vitest';
 import { startRecording, stopRecording } from './histories.ts';
 import { replay } from './replay.ts';
 
-const TIMEOUT_MS = 600_000;
-
 beforeEach(startRecording);
 
 afterEach(async () => {
@@ -18,4 +16,4 @@ afterEach(async () => {
     if (difference !== undefined) differences.push(difference);
   }
   if (differences.length > 0) throw new Error(`bitcoind sees it differently:\n${differences.join('\n')}`);
-}, TIMEOUT_MS);
+});

@@ -16,7 +16,6 @@ import {
 import { ForeignWorld, type RunnelChannel, type Side } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 
-const TIMEOUT_MS = 600_000;
 const WAIT_MS = 150_000;
 /** Each side has so many in flight. */
 const HTLCS = 5;
@@ -25,15 +24,15 @@ const AT_ONCE = 40;
 const MAX_COMMITMENT_SAT_PER_KW = 2_500;
 
 export function channelFlows(program: ForeignProgram): void {
-  describe('channels that are open', { timeout: TIMEOUT_MS }, () => {
+  describe('channels that are open', () => {
     let world: ForeignWorld;
     const channels: RunnelChannel[] = [];
 
     beforeAll(async () => {
       world = await ForeignWorld.start(program, program.keysendArgs);
       await world.openBeyond('runnel', 'foreign');
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     describe.each<Side>(['runnel', 'foreign'])('with one that the %s node opens', (opener) => {
       it('are usable, and told to all', async () => {

@@ -4,7 +4,6 @@ import { playForcedEnd, playMutualEnd, type PendingHtlc } from './foreign-ending
 import { ForeignWorld, type Side } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 
-const TIMEOUT_MS = 600_000;
 const SIDES: readonly Side[] = ['runnel', 'foreign'];
 const FLOOR = { runnel: 253, foreign: 253 };
 /** Fees rise for both sides alike, or not. */
@@ -23,14 +22,14 @@ const HTLCS: readonly PendingHtlc[] = [
 ];
 
 export function endingFlows(program: ForeignProgram): void {
-  describe('channels that end', { timeout: TIMEOUT_MS }, () => {
+  describe('channels that end', () => {
     let world: ForeignWorld;
 
     beforeAll(async () => {
       world = await ForeignWorld.start(program);
       await world.openBeyond('runnel', 'foreign');
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     describe.each(SIDES)('and that the %s node opened', (opener) => {
       it.each(SIDES.flatMap((beginner) => MOVED_FEES.map((satPerKw) => ({ beginner, satPerKw }))))(

@@ -1,5 +1,4 @@
-import { vi } from 'vitest';
+import { eventually as repeat } from '../patience.ts';
 
-/** Does what `expect.poll` does, which hooks cannot use. */
-export const eventually = <T>(check: () => Promise<T>): Promise<T> =>
-  vi.waitFor(check, { timeout: 90_000, interval: 200 });
+/** Each check asks other processes, so it is repeated less often than one within a process. */
+export const eventually = <T>(check: () => Promise<T>): Promise<T> => repeat(check, 200);

@@ -7,7 +7,6 @@ import { ForeignWorld } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 import { Stranger } from './stranger.ts';
 
-const TIMEOUT_MS = 600_000;
 const WAIT_MS = 150_000;
 const ANNOUNCEMENT_DEPTH = 6;
 /** Runnel has a peer tell what is up to an hour old; what is older it has to ask for. */
@@ -21,7 +20,7 @@ const MOST_THAT_IS_READ: Readonly<Record<string, Uint8Array>> = {
 };
 
 export function gossipFlows(program: ForeignProgram): void {
-  describe('gossip of strangers', { timeout: TIMEOUT_MS }, () => {
+  describe('gossip of strangers', () => {
     let world: ForeignWorld;
     const stranger = new Stranger();
     const channels: bigint[] = [];
@@ -35,11 +34,11 @@ export function gossipFlows(program: ForeignProgram): void {
       countCuts(await world.runnel.client.events(['peer'])).catch(() => {});
       await stranger.start();
       await stranger.greet(world.foreign.nodeId, world.foreign.address);
-    }, TIMEOUT_MS);
+    });
     afterAll(async () => {
       await stranger.stop();
       await world?.stop();
-    }, TIMEOUT_MS);
+    });
 
     /** Resolves when Runnel knows both policies of the channels at that fee. */
     async function runnelKnows(feeBaseMsat: number, ...expected: readonly bigint[]): Promise<void> {

@@ -16,8 +16,8 @@ export function withMarket(prepare: (market: Market) => Promise<void>): void {
     market = new Market();
     await market.start();
     await prepare(market);
-  }, TIMEOUT_MS);
-  afterAll(() => market?.stop(), TIMEOUT_MS);
+  });
+  afterAll(() => market?.stop());
 }
 
 export async function expectPaid(payer: Client, payment: Input<'pay'>): Promise<void> {

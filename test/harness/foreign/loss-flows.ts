@@ -5,18 +5,16 @@ import { claim, runnelPays } from './foreign-payments.ts';
 import { ForeignWorld, otherSide, type Side } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 
-const TIMEOUT_MS = 600_000;
-
 export function lossFlows(program: ForeignProgram): void {
-  describe.each<Side>(['foreign', 'runnel'])('where the %s node', { timeout: TIMEOUT_MS }, (loser) => {
+  describe.each<Side>(['foreign', 'runnel'])('where the %s node', (loser) => {
     const honest = otherSide(loser);
     let world: ForeignWorld;
 
     beforeAll(async () => {
       world = await ForeignWorld.start(program);
       await world.openBeyond(honest);
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     it('publishes a revoked state with an HTLC, the other takes all of it', async () => {
       const started = await begin(world, 'runnel', [{ from: loser, amountMsat: 50_000_000n, isClaimed: true }]);

@@ -12,7 +12,6 @@ import { claim, foreignPays, foreignPaysInvoice, hold, outcomeOf, runnelPays } f
 import { ForeignWorld, otherSide, type RunnelChannel, type Side } from './foreign-world.ts';
 import type { ForeignProgram } from './programs.ts';
 
-const TIMEOUT_MS = 600_000;
 const WAIT_MS = 150_000;
 const SIDES: readonly Side[] = ['runnel', 'foreign'];
 const satPerKw = { runnel: USUAL_SAT_PER_KW, foreign: USUAL_SAT_PER_KW };
@@ -35,14 +34,14 @@ export function signerFlows(program: ForeignProgram, { closeArgs, offersOf }: Si
   const start = (args: readonly string[]): Promise<ForeignWorld> =>
     ForeignWorld.start(program, args, [], { hasSigner: true });
 
-  describe.skipIf(isMissing)(`a node with a signer, and ${program.name}`, { timeout: TIMEOUT_MS }, () => {
+  describe.skipIf(isMissing)(`a node with a signer, and ${program.name}`, () => {
     let world: ForeignWorld;
 
     beforeAll(async () => {
       world = await start(closeArgs.legacy);
       await world.openBeyond('runnel', 'foreign');
-    }, TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    });
+    afterAll(() => world?.stop());
 
     describe.each(SIDES)('in a channel that the %s node opens', (opener) => {
       let channel: RunnelChannel;
@@ -103,11 +102,11 @@ export function signerFlows(program: ForeignProgram, { closeArgs, offersOf }: Si
     });
   });
 
-  describe.skipIf(isMissing)(`a node with a signer, and ${program.name} alone`, { timeout: TIMEOUT_MS }, () => {
+  describe.skipIf(isMissing)(`a node with a signer, and ${program.name} alone`, () => {
     let world: ForeignWorld;
 
-    beforeAll(async () => void (world = await start(closeArgs.simple)), TIMEOUT_MS);
-    afterAll(() => world?.stop(), TIMEOUT_MS);
+    beforeAll(async () => void (world = await start(closeArgs.simple)));
+    afterAll(() => world?.stop());
 
     it.each(SIDES)('close with option_simple_close, which the %s node begins and raises', (beginner) => {
       const raise = beginner === 'runnel' ? { bumpedSatPerKw: 5_000 } : { raisedSatPerVbyte: 20 };

@@ -25,7 +25,7 @@ test('the list has every file', () => {
   expect(passing).toEqual(expect.arrayContaining(QUICK));
 });
 
-test.for(isThorough ? passing : QUICK)('%s passes', { tags: ['long'], timeout: 90_000 }, async (name) => {
+test.for(isThorough ? passing : QUICK)('%s passes', async (name) => {
   const { hasPassed, output } = await runFile(fileOf(name));
   expect(hasPassed, output).toBe(true);
 });
