@@ -1,3 +1,4 @@
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { concat, toString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';

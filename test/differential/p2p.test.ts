@@ -1,4 +1,5 @@
 /** The embedded chain and a bitcoind with the same blocks get the same P2P messages, and must send the same back. */
+// @module-tag long
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { opcodes } from 'bitcoinjs-lib';
 import { concat } from 'uint8arrays';
 import { afterAll, beforeAll, describe, it } from 'vitest';

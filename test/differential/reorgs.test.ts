@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { BlockNode } from '../../src/devnet/regtest/block-node.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';

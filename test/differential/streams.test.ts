@@ -1,3 +1,4 @@
+// @module-tag long
 import { HDKey } from '@scure/bip32';
 import { address as addresses, networks, type Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** The embedded chain and bitcoind must say the same of version 3 (BIP 431) and of ephemeral dust, word for word. */
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { afterAll, afterEach, beforeAll, describe, it } from 'vitest';
 import { bitcoind } from '../harness/chain/bitcoind.ts';

@@ -1,4 +1,5 @@
 /** A force close loses an HTLC that is too small for an output. No invoice may count as paid with it afterwards. */
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { decodeInvoice } from '../../protocols/invoice/decode.ts';

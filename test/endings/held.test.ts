@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeEach, describe, expect, it } from 'vitest';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { storyFaults } from '../harness/audit/story-faults.ts';
 import { longAfter, sampled } from '../harness/effort.ts';

@@ -1,4 +1,5 @@
 /** Whole nodes close by option_simple_close here, and say to the satoshi who paid what. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { channelIdOf } from '../../machines/channel/context.ts';
 import type { CloseTerms } from '../../machines/commitment/simple-closing-transaction.ts';

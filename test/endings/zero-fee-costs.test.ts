@@ -1,4 +1,5 @@
 /** A zero-fee commitment depends on somebody's child. The node pays for one where it must, and no more than it should. */
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { REPLACEABLE, unsignedTransaction } from '../../src/bitcoin/wallet/transaction-builder.ts';

@@ -1,4 +1,5 @@
 /** Channels with zero-fee commitments end in each way, between two whole nodes. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { RETURN_MS } from '../../machines/backup/peer-storage.machine.ts';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
@@ -151,29 +152,25 @@ describe('walks of two honest nodes', () => {
     fc.assert(fc.property(walkOf(MOVES), replay), { numRuns: WALKS, seed: SEED });
   });
 
-  it('do so too where they ask for quiescence, and then agree on commitments and initiator', { tags: 'long' }, () => {
+  it('do so too where they ask for quiescence, and then agree on commitments and initiator', () => {
     fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
   });
 
-  it('do so on every funding where they splice, replace and lock', { tags: 'long' }, () => {
+  it('do so on every funding where they splice, replace and lock', () => {
     fc.assert(fc.property(splicingWalkOf(MOVES / 2), replay), { numRuns: WALKS, seed: SEED });
     expect(locks).toBeGreaterThan(WALKS / 2);
   });
 
-  it('do so over a zero-conf channel, whose funding comes and goes', { tags: 'long' }, () => {
+  it('do so over a zero-conf channel, whose funding comes and goes', () => {
     fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
   });
 
-  it(
-    'end with a close that both know on chain, whichever side pays for it and raises its fee',
-    { tags: 'long' },
-    () => {
-      fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
-    },
-  );
+  it('end with a close that both know on chain, whichever side pays for it and raises its fee', () => {
+    fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
+  });
 
   if (WALKS >= ALL_WALKS)
-    it('together reach every state of the chart that honest nodes can reach', { tags: 'long' }, () => {
+    it('together reach every state of the chart that honest nodes can reach', () => {
       expect(
         atomicStates()
           .filter((state) => !visited.has(state))

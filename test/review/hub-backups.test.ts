@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';

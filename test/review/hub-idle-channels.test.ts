@@ -1,4 +1,5 @@
 /** Work that never reads an idle channel costs the same with any number of them. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { LiveChannel } from '../../src/lightning/channels/live-channel.ts';

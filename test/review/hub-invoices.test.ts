@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';
 import { encodeFeatures } from '../../protocols/wire/features.ts';

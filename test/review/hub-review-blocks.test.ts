@@ -1,4 +1,5 @@
 /** A block that takes several turns, beside dual funding and frozen channels. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';

@@ -1,4 +1,5 @@
 /** The limits on DHT lookups must not hide a peer that has moved. All sockets are on 127.0.0.1. */
+// @module-tag long
 import { createHash } from 'node:crypto';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../../src/adapters/libp2p/libp2p-network.ts';

@@ -1,4 +1,5 @@
 /** Tries the ways of a payment request, refunds and the archive beside wallet apps, tokens and dishonest payees. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { withShortfall } from '../../src/api/refund-shortfall.ts';
 import { Hangup } from '../../src/common/hangup.ts';

@@ -1,4 +1,5 @@
 /** Tries the policy controls of the Validating Lightning Signer for commitments. See signer-vls.test.ts. */
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

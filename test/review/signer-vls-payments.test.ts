@@ -1,4 +1,5 @@
 /** Tries the policy controls of the Validating Lightning Signer for payments and forwards. See signer-vls.test.ts. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { localCommitment } from '../../machines/channel/commitments/requests.ts';
 import { fundingOf, negotiated } from '../../machines/channel/context.ts';

@@ -15,6 +15,7 @@
  * | policy-funding-max | It is optional, and the signer has no such setting. Funding a channel costs only fees. |
  * | policy-generic-error, policy-commitment-other, policy-htlc-other | They label errors, and name no attack. |
  */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { channelTypeOf } from '../../machines/channel/opening/channel-type.ts';
 import { p2wpkh } from '../../machines/commitment/scripts.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { meshTest } from '../../src/devnet/testing/fixtures/vitest.ts';
 import { CALM, described, fileWith, TOWN, type Link } from '../harness/graph/described.ts';

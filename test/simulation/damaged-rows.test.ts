@@ -1,4 +1,5 @@
 /** One damaged row must cost only itself. `flipped-bits.test.ts` tries every column, and this file checks the details. */
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { warningOfSkippedRows } from '../../src/cli/skipped-rows.ts';

@@ -1,4 +1,5 @@
 /** Kills a forwarding node whose next peer then stays away. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
 import { ownCommitment } from '../../src/api/answers/closing/pending-api.ts';

@@ -1,4 +1,5 @@
 /** Tests the search for gossip peers in whole nodes, beside sleep, restarts and failover. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';

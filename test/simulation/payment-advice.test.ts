@@ -1,4 +1,5 @@
 /** Doing what the message of a failed payment advises makes the payment succeed, or brings another cause to light. */
+// @module-tag long
 import { expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { maxOf, toMsat } from '../../protocols/units.ts';

@@ -1,4 +1,5 @@
 /** Tests the work that nodes are spared: migrations at their start, and the depths of blocks that come together. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../machines/channel/resolution/deadlines.ts';
 import { imageOf } from '../../src/adapters/sqlite/database-image.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { MeshProgram } from '../../src/devnet/testing/simulated/program.ts';
 import { isThorough } from '../harness/effort.ts';

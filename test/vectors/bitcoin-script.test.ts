@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** Two channel machines play the flows of bolt02/splicing-test.md in the BOLTs, message by message. */
+// @module-tag long
 import { expect, it } from 'vitest';
 import { displayTxid } from '../../protocols/hex.ts';
 import { decodeMessage, type Message } from '../../protocols/wire/messages.ts';

@@ -1,4 +1,5 @@
 /** BOLT 3, "Appendix G: Dual Funded Transaction Test Vectors", has two nodes build one transaction. */
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays/from-string';
 import { beforeEach, describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { bech32 } from '@scure/base';
 import { address, networks, payments, script, Transaction } from 'bitcoinjs-lib';
 import { fromString } from 'uint8arrays/from-string';

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';

@@ -1,4 +1,5 @@
 /** Holds the light chain against public data. */
+// @module-tag long
 import { gunzipSync } from 'node:zlib';
 import { Block } from 'bitcoinjs-lib';
 import { beforeEach, describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** What the owner of a node sees of a dual funding. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { sumOf } from '../../../protocols/units.ts';
 import { render } from '../../../src/cli/topics.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { hexOf } from '../../../protocols/hex.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';

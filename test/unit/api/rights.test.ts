@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import type { NodeEvent } from '../../../src/api/events.ts';
 import type { MethodSpec } from '../../../src/api/method.ts';

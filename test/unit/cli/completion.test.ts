@@ -1,4 +1,5 @@
 /** Completion in the shells themselves. A shell that this machine lacks is skipped. */
+// @module-tag long
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -134,7 +135,7 @@ describe('the completion script', () => {
     expect(inShell('bash', ['-c'], 'cat called; ls')).toBe('<__complete><$(touch ran)><>bin\ncalled\nmy file\n');
   });
 
-  it.skipIf(!hasShell('zsh'))('completes commands in zsh', async () => {
+  it.skipIf(!hasShell('zsh'))('completes commands in zsh', { tags: 'extra' }, async () => {
     const script = await scriptOf('zsh');
     // The functions of zsh's completion system need a terminal, so these stand for them.
     const press = (...words: string[]): string[] =>
@@ -153,7 +154,7 @@ describe('the completion script', () => {
     expect(inShell('zsh', ['-f', '-c'], 'cat called; ls')).toBe('<__complete><$(touch ran)><>bin\ncalled\nmy file\n');
   });
 
-  it.skipIf(!hasShell('fish'))('completes commands in fish', async () => {
+  it.skipIf(!hasShell('fish'))('completes commands in fish', { tags: 'extra' }, async () => {
     const script = await scriptOf('fish');
     const press = (line: string): string[] =>
       inShell('fish', ['--no-config', '-c'], `${script}\ncomplete -C '${line}'`).trim().split('\n');

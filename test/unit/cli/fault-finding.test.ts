@@ -13,7 +13,7 @@ it.each([
 
 it.each([
   ['jbo.ts', 'job.test.ts', 'jbo.ts is no file or folder'],
-  ['job.ts', 'jbo.test.ts', '--tests: no short test'],
+  ['job.ts', 'jbo.test.ts', '--tests: no test of these tiers'],
 ])('refuses to mutate %s with %s', { tags: 'long' }, (source, test, message) => {
   const program = ['--import', './test/harness/loader/register.mjs', 'test/mutation/main.ts', '--count=2', '--jobs=1'];
   const paths = [`src/bitcoin/sweep/${source}`, '--tests', `test/unit/bitcoin/sweep/${test}`];

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { topics } from '../../../src/cli/topics.ts';
 import { dataDir, fake, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';

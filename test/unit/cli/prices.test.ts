@@ -1,4 +1,5 @@
 /** The command line sells at prices in other currencies, before a whole node. */
+// @module-tag long
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { parseCsv } from '../../harness/cli/csv.ts';
 import { makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';

@@ -1,4 +1,5 @@
 /** The command line says how it has read an ambiguous amount or a faulty link, before whole nodes or a fake one. */
+// @module-tag long
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

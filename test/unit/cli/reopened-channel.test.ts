@@ -1,4 +1,5 @@
 /** For 100 blocks after a close, a peer's alias matches both the old channel and a new one. */
+// @module-tag long
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
 import { topologyOf } from '../../../src/devnet/topology/topology.ts';

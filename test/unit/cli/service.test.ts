@@ -1,3 +1,4 @@
+// @module-tag long
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,15 +36,19 @@ describe('the systemd unit', () => {
     expect(systemdUnit({ node: '/n', daemon: '/d', dataDir: '/f', user })).toContain('\nKillMode=mixed\n');
   });
 
-  it.skipIf(!hasSystemd).each(['runnel', undefined])('is right for systemd-analyze, as the user %s', (user) => {
-    const folder = join(dataDir, 'my programs, 100%');
-    mkdirSync(folder);
-    symlinkSync(process.execPath, join(folder, 'node'));
-    const file = join(dataDir, 'runnel.service');
-    writeFileSync(file, systemdUnit({ node: join(folder, 'node'), daemon: join(folder, 'x.js'), dataDir, user }));
-    const manager = user === undefined ? ['--user'] : [];
-    const environment = { ...process.env, XDG_RUNTIME_DIR: dataDir };
-    const checked = spawnSync('systemd-analyze', [...manager, '--man=no', 'verify', file], { env: environment });
-    expect([checked.status, checked.stderr.toString(), checked.stdout.toString()]).toEqual([0, '', '']);
-  });
+  it.skipIf(!hasSystemd).each(['runnel', undefined])(
+    'is right for systemd-analyze, as the user %s',
+    { tags: 'extra' },
+    (user) => {
+      const folder = join(dataDir, 'my programs, 100%');
+      mkdirSync(folder);
+      symlinkSync(process.execPath, join(folder, 'node'));
+      const file = join(dataDir, 'runnel.service');
+      writeFileSync(file, systemdUnit({ node: join(folder, 'node'), daemon: join(folder, 'x.js'), dataDir, user }));
+      const manager = user === undefined ? ['--user'] : [];
+      const environment = { ...process.env, XDG_RUNTIME_DIR: dataDir };
+      const checked = spawnSync('systemd-analyze', [...manager, '--man=no', 'verify', file], { env: environment });
+      expect([checked.status, checked.stderr.toString(), checked.stdout.toString()]).toEqual([0, '', '']);
+    },
+  );
 });

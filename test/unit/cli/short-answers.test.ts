@@ -1,4 +1,5 @@
 /** Everyday commands print about ten lines with the result first, and `--verbose` prints the details. */
+// @module-tag long
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ADDRESS, ALICE, BOB } from '../../../src/api/contract/examples.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ApiError } from '../../../src/api/errors.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';

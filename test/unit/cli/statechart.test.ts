@@ -1,4 +1,5 @@
 /** `runnel statechart`, without a node and without a data folder. */
+// @module-tag long
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

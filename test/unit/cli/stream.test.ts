@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';

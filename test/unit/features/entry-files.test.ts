@@ -1,4 +1,5 @@
 /** Lint sees one import at a time. These tests follow all that a program loads at its start. */
+// @module-tag long
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { expect, it } from 'vitest';

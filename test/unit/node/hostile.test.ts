@@ -1,3 +1,4 @@
+// @module-tag long
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { fromString, toString } from 'uint8arrays';
@@ -147,7 +148,7 @@ describe('a peer', () => {
     await expectWell(lone);
   });
 
-  it('that comes and goes a thousand times is forgotten each time', { tags: 'long' }, async () => {
+  it('that comes and goes a thousand times is forgotten each time', async () => {
     const lone = await started();
     for (let i = 0; i < 1_000; i++) {
       await lone.meet('mallory');

@@ -1,4 +1,5 @@
 /** BOLT 4, "Non-strict Forwarding": a forward may leave over any channel to the peer of the one that its onion names. */
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';

@@ -1,4 +1,5 @@
 /** Tests a channel whose opener asks no reserve of this node, which then spends all that it has there. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { decodeMessage, encodeMessage } from '../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { concat } from 'uint8arrays';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeGossip, type GossipOf } from '../../../../protocols/gossip/gossip-message.ts';

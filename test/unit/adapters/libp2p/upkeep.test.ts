@@ -1,3 +1,4 @@
+// @module-tag long
 import type { Connection, ConnectionGater } from '@libp2p/interface';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import { expect, it, onTestFinished, vi } from 'vitest';

@@ -1,4 +1,5 @@
 /** Looks up names of BIP 353 at a resolver on loopback, which may lie. */
+// @module-tag long
 import { createHash } from 'node:crypto';
 import { base32hexnopad } from '@scure/base';
 import fc from 'fast-check';
@@ -222,7 +223,7 @@ describe('a look-up', () => {
     for (const each of waiting) expect(await each).toContain('timed out');
   });
 
-  it('gives the signed offer or a typed error, whichever byte of an answer is damaged', { tags: 'long' }, async () => {
+  it('gives the signed offer or a typed error, whichever byte of an answer is damaged', async () => {
     let damage = { question: 0, place: 0, byte: 0 };
     const resolver = await resolverAt((question) => {
       const answer = answerTo(question, [...chain, ...bob]);

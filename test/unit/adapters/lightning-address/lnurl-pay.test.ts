@@ -1,4 +1,5 @@
 /** Gets invoices from a web server on loopback. Every URL here leads to that server, also those that are refused. */
+// @module-tag long
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';

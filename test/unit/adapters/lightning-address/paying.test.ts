@@ -1,4 +1,5 @@
 /** Whole nodes pay what an address leads to, and prove what they paid. */
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';

@@ -1,4 +1,5 @@
 /** A start leaves the large tables of a large file to the check in the background. */
+// @module-tag long
 import { closeSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -37,7 +38,7 @@ const configOf = (options: object) =>
   }).config;
 const obstacleOf = (options: object) => findPortObstacle(listenersOf(configOf(options)));
 
-describe.runIf(hasIpv6)('IPv4 and IPv6 at one port', () => {
+describe.runIf(hasIpv6)('IPv4 and IPv6 at one port', { tags: 'extra' }, () => {
   it.each(['first', 'last'])('each have a socket if both are named, with IPv6 %s', async (place) => {
     const port = await freePort();
     const pair: NodeAddress[] = [

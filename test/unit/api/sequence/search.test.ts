@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, expect, it } from 'vitest';
 import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { readQuery } from '../../../../src/api/search/query.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { BlockRef, ChainEvent, ChainRpc } from '../../../../src/bitcoin/chain/chain.ts';
 import {

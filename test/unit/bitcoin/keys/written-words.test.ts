@@ -1,4 +1,5 @@
 /** Seed words as people keep them. The words are throwaway ones. */
+// @module-tag long
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

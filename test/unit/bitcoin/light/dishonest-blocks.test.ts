@@ -1,4 +1,5 @@
 /** Bitcoin peers that lie about the chain cost a light chain time, and never give it a wrong block or hide one. */
+// @module-tag long
 import { Block } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { buildFilter } from '../../../../protocols/bitcoin/block-filter.ts';

@@ -1,4 +1,5 @@
 /** A light chain without named peers finds them by DNS seeds, by other peers and on its disk. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ADDRESS_NETWORKS, SERVICES, type MessageOf } from '../../../../protocols/bitcoin/messages.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';

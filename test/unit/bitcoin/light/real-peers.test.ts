@@ -1,4 +1,5 @@
 /** A light chain judges Bitcoin peers by what they do: the bytes that arrive, their tips, and the transactions they take. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ADDRESS_NETWORKS, INVENTORY, SERVICES, type BitcoinMessage } from '../../../../protocols/bitcoin/messages.ts';
 import { addressesIn } from '../../../../src/bitcoin/light/address-book.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { claimTransactionWeight } from '../../../../machines/onchain/claim-transaction.ts';
 import type { ChannelClaim } from '../../../../src/bitcoin/sweep/sweeper.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it, vi } from 'vitest';

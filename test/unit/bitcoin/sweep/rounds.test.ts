@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it, vi } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';

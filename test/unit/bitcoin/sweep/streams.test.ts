@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { SweepRig } from '../../../harness/sweep/fixtures.ts';
 import { closingOf, openStreams, takeRefund } from '../../../harness/sweep/streams.ts';

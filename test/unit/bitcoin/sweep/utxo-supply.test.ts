@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { bumpOf, htlcOf, htlcTransaction, SweepRig } from '../../../harness/sweep/fixtures.ts';
 

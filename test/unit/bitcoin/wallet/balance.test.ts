@@ -1,3 +1,4 @@
+// @module-tag long
 import { payments, script as scripts, Transaction } from 'bitcoinjs-lib';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';

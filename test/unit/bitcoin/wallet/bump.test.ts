@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import type { FeeBump, FundedTransaction, PaidTransaction } from '../../../../src/bitcoin/wallet/wallet.ts';

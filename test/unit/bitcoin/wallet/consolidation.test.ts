@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { Sat } from '../../../../protocols/units.ts';
 import type { Wallet, WalletError } from '../../../../src/bitcoin/wallet/wallet.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -154,7 +155,7 @@ describe('a funded transaction', () => {
     expect(wallet.reservations()).toEqual(['channel 1']);
   });
 
-  it('stays within the limits of relay policy', { tags: 'long' }, () => {
+  it('stays within the limits of relay policy', () => {
     const { wallet } = funded(Array.from({ length: 1_500 }, () => 10_000n));
     expect(failure(() => fund(wallet, 14_800_000n, 'x', 253)).code).toBe('transaction_too_large');
     const { transaction } = fund(wallet, 500_000n, 'x', 253);

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
 import type { Utxo } from '../../../../src/bitcoin/wallet/records.ts';

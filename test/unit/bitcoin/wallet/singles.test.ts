@@ -1,4 +1,5 @@
 /** A zero-fee channel with a large HTLC needs 89,470 sat in a single UTXO, however much the small UTXOs add up to. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { EmptyCloses } from '../../../../src/bitcoin/sweep/empty-closes.ts';

@@ -1,4 +1,5 @@
 /** Whatever Runnel prints as an amount or a price looks like no other number, and is read back as the same. */
+// @module-tag long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';

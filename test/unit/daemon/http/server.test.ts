@@ -1,3 +1,4 @@
+// @module-tag long
 import { request as httpRequest } from 'node:http';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RunnelError } from '../../../../protocols/errors.ts';

@@ -1,4 +1,5 @@
 /** Takes snapshots of a cluster that has a real folder, but fake nodes and a fake chain. */
+// @module-tag long
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** Runs the verbs of `runnel cluster` against a control server with fake nodes. */
+// @module-tag long
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Tests the proxy of a cluster's links, and a node's detours to it, with real sockets. */
+// @module-tag long
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** The expected results come from Bitcoin Core's source and release notes, and not from a running Core. */
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { chunksOf, weightOf } from '../../../../src/devnet/regtest/mempool/chunks.ts';

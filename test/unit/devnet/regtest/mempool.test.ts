@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction, opcodes, payments, script as scripts } from 'bitcoinjs-lib';
 import { concat } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { opcodes } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { Key, TestChain, output, spend } from '../../../harness/chain/fixtures.ts';

@@ -1,4 +1,5 @@
 /** Plays random faults on a mesh with a graph while payments run in all directions. */
+// @module-tag long
 import { expect, it } from 'vitest';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { described, fileWith, TOWN } from '../../../harness/graph/described.ts';

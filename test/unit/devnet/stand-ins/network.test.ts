@@ -1,3 +1,4 @@
+// @module-tag long
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { readGraph } from '../../../../src/devnet/stand-ins/files/read-graph.ts';

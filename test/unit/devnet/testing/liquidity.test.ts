@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { topologyOf } from '../../../../src/devnet/topology/topology.ts';

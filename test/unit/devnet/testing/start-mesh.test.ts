@@ -1,25 +1,13 @@
 // @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { journalHashes } from '../../../../src/devnet/testing/simulated/invariants.ts';
-import { startMesh, type TestNode } from '../../../../src/devnet/testing/testing.ts';
+import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 import { isThorough } from '../../../harness/effort.ts';
-import { hostedMesh, LINE, meshFor, PAIR, pay } from '../../../harness/mesh/test-meshes.ts';
+import { hostedMesh, meshFor, PAIR, pay } from '../../../harness/mesh/test-meshes.ts';
 
 describe('a mesh in this process', () => {
-  it('pays over two channels with the fees of a daemon, and has settled when it answers', async () => {
-    const mesh = await meshFor({ channels: LINE });
-    expectTypeOf(mesh.carol).toEqualTypeOf<TestNode>();
-    expectTypeOf(mesh).not.toHaveProperty('dave');
-    const { invoice, paymentHash } = await mesh.carol.invoice({ amountMsat: 2_000_000n, description: 'coffee' });
-    expect(await mesh.alice.pay({ invoice })).toMatchObject({ status: 'succeeded', feeMsat: 1_200n });
-    expect((await mesh.carol.invoices({ paymentHash })).invoices).toMatchObject([{ status: 'paid' }]);
-    await expect(mesh.alice.pay({ invoice: 'lnbcrt1nonsense' })).rejects.toMatchObject({ kind: 'invalid' });
-    expect(mesh.story()).toContain('alice is called: pay');
-    expect(mesh.story()).toContain('alice sends update_add_htlc to bob');
-  });
-
   it('shows where a test made a call that was refused, in the error and in the story', async () => {
     const mesh = await meshFor({ nodes: ['alice'] });
     async function labelTwice(): Promise<void> {

@@ -1,3 +1,4 @@
+// @module-tag long
 import { request } from 'node:http';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';

@@ -1,4 +1,5 @@
 /** `runnel audit report` without a file, as people type it. */
+// @module-tag long
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

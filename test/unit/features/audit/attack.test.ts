@@ -2,6 +2,7 @@
  * Files by those who hold the keys of one end, or of none, and know the format: what the peer has not signed is found
  * out, or the report says that it is not proven.
  */
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, expect, it } from 'vitest';
 import { isFaultless, headlineOfAll } from '../../../../src/features/audit/report-words.ts';
 import { checkFiles, type Verdict } from '../../../../src/web/viewer/check-files.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, expect, it } from 'vitest';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { checkFiles } from '../../../../src/web/viewer/check-files.ts';

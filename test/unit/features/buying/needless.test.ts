@@ -1,4 +1,5 @@
 /** A shop pays once for a channel, buys none that it does not need, and disturbs no payment that is on its way. */
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { skim } from '../../../harness/liquidity/cheats.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';

@@ -1,4 +1,5 @@
 /** The price of a channel is the cost of the node that bought it, and nowhere looks like a shortfall of the payer. */
+// @module-tag long
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

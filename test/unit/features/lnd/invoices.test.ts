@@ -1,3 +1,4 @@
+// @module-tag long
 import { Invoices, LookupModifier } from 'lightning/generated/invoices_pb.js';
 import { Lightning, Invoice_InvoiceState as State, type Invoice } from 'lightning/generated/lightning_pb.js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

@@ -1,4 +1,5 @@
 /** A long response neither stops the node, nor is held once for each open call. */
+// @module-tag long
 import { create, fromBinary } from '@bufbuild/protobuf';
 import { ChannelGraphSchema, ForwardingHistoryResponseSchema, Lightning } from 'lightning/generated/lightning_pb.js';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';

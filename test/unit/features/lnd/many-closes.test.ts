@@ -1,3 +1,4 @@
+// @module-tag long
 import { ChannelEventUpdate_UpdateType as UpdateType, Lightning } from 'lightning/generated/lightning_pb.js';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startInProcess } from '../../../../src/devnet/testing/in-process/mesh.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Router } from 'lightning/generated/router_pb.js';
 import { expect, onTestFinished, test } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';

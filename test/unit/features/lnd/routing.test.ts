@@ -1,3 +1,4 @@
+// @module-tag long
 import { create } from '@bufbuild/protobuf';
 import {
   Failure_FailureCode,

@@ -1,4 +1,5 @@
 /** What holds for every call of lnd's API: macaroons, fields, limits, and the forms of REST and WebSocket. */
+// @module-tag long
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';

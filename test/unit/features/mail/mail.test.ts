@@ -1,3 +1,4 @@
+// @module-tag long
 import { fromString } from 'uint8arrays';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { readAddress, writeAddress } from '../../../../protocols/mail/address.ts';

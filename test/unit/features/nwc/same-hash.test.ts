@@ -1,4 +1,5 @@
 /** An invoice and a payment can have the same hash. Neither may make the other look paid or failed. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';

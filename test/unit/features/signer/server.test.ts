@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { batch, frameJoiner, framesOf, reply, request } from '../../../../protocols/signer/messages.ts';
 import { MAX_MESSAGE_BYTES, type Answer, type Request } from '../../../../protocols/signer/messages.ts';

@@ -1,4 +1,5 @@
 /** The feed and its webhooks on virtual time, with a function as the receiver. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { openRewindable } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { Alarms } from '../../../../src/common/alarms/alarms.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
@@ -63,7 +64,7 @@ describe('a channel backup', () => {
     expect(blobs.filter((blob) => blob.length === 64).every((blob) => txids.includes(blob))).toBe(true);
   });
 
-  it('is refused if any byte is changed', { tags: 'long' }, () => {
+  it('is refused if any byte is changed', () => {
     for (let at = 0; at < text.length - 1; at++) {
       const flipped = String.fromCharCode(text.charCodeAt(at) ^ 1);
       const changed = text.slice(0, at) + flipped + text.slice(at + 1);

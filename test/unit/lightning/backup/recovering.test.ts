@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { closingRequest } from '../../../../machines/channel/closing/transaction.ts';
 import { localCommitment, remoteCommitment } from '../../../../machines/channel/commitments/requests.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { channelOf, usable } from '../../../harness/endings/endings.ts';

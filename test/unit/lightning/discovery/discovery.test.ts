@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { fromHostPort, type NodeAddress } from '../../../../protocols/gossip/node-address.ts';
 import { signNodeAnnouncement } from '../../../../protocols/gossip/node-announcement.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { graphSyncOf } from '../../../../src/api/answers/info-api.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { decodeGossip, isGossip } from '../../../../protocols/gossip/gossip-message.ts';
 import { encodeMessage, type Message } from '../../../../protocols/wire/messages.ts';

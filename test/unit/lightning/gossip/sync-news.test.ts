@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { range, setUp } from '../../../harness/gossip/sync-pair.ts';
 import { announcement, GossipNode, keysOf, scid, START, update } from '../../../harness/graph/gossip.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { concat } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { updateChecksum } from '../../../../protocols/gossip/update-checksum.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MAX_PAYOUT_TRIES } from '../../../../machines/offer/payout.machine.ts';
 import { hexOf } from '../../../../protocols/hex.ts';

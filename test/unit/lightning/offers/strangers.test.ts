@@ -1,4 +1,5 @@
 /** A node of the test's mesh writes the messages of BOLT 12 by itself here, also those that no honest node would. */
+// @module-tag long
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { fromString, toString } from 'uint8arrays';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';

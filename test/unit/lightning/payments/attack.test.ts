@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';

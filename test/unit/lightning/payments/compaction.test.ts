@@ -1,4 +1,5 @@
 /** Compacts the rows that a released version wrote, multiplied so that they take several portions. */
+// @module-tag long
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import type { Turn } from '../../../../src/common/runtime/turn.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { fromString } from 'uint8arrays';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -200,7 +201,7 @@ describe('bytes that are no message', () => {
     expect(manager.isUp(alice)).toBe(true);
   });
 
-  it('lives through whatever a peer sends, before init and after it', { tags: 'long' }, () => {
+  it('lives through whatever a peer sends, before init and after it', () => {
     const known = fc.constantFrom(...Object.values(MESSAGE_TYPE_NUMBERS));
     const typed = fc
       .tuple(known, fc.uint8Array({ maxLength: 400 }))
@@ -231,7 +232,7 @@ describe('bytes that are no message', () => {
 });
 
 describe('strangers', () => {
-  it('leave nothing behind, however often they come', { tags: 'long' }, () => {
+  it('leave nothing behind, however often they come', () => {
     const { manager, clock, database, meet, link } = setUp();
     for (let i = 0; i < 5_000; i++) {
       const nodeId = `02${i.toString(16).padStart(64, '0')}`;

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -254,50 +255,46 @@ describe('whatever a peer says, in whatever order', () => {
     for (const message of alice.outbox.splice(0)) bench.receive('alice', message);
   }
 
-  it(
-    'no turn is discarded, other peers notice nothing, and what is on disk can be started from',
-    { tags: 'long' },
-    () => {
-      fc.assert(
-        fc.property(
-          fc.constantFrom(...stages),
-          fc.array(fc.tuple(anyMessage, whose, fc.boolean()), { minLength: 1, maxLength: 12 }),
-          (stage, script) => {
-            const bench = benchWith('alice', 'carol');
-            const carol = new Remote(bench, { name: 'carol' });
-            carol.reachNormal();
-            const alice = new Remote(bench);
-            reach(bench, alice, stage);
-            const { temporaryChannelId, channelId = temporaryChannelId } = alice.data;
-            const ids = {
-              temporary: temporaryChannelId,
-              channel: channelId,
-              zero: ALL_CHANNELS,
-              other: carol.data.channelId,
-            };
-            for (const [message, which, isReconnected] of script) {
-              const named = which === 'own' ? undefined : ids[which];
-              const changed = { ...message } as Record<string, unknown>;
-              for (const field of ['channelId', 'temporaryChannelId']) {
-                if (field in changed && named !== undefined) changed[field] = named;
-              }
-              bench.receive('alice', changed as unknown as Message);
-              if (!isReconnected) continue;
-              bench.disconnect('alice');
-              bench.connect('alice');
+  it('no turn is discarded, other peers notice nothing, and what is on disk can be started from', () => {
+    fc.assert(
+      fc.property(
+        fc.constantFrom(...stages),
+        fc.array(fc.tuple(anyMessage, whose, fc.boolean()), { minLength: 1, maxLength: 12 }),
+        (stage, script) => {
+          const bench = benchWith('alice', 'carol');
+          const carol = new Remote(bench, { name: 'carol' });
+          carol.reachNormal();
+          const alice = new Remote(bench);
+          reach(bench, alice, stage);
+          const { temporaryChannelId, channelId = temporaryChannelId } = alice.data;
+          const ids = {
+            temporary: temporaryChannelId,
+            channel: channelId,
+            zero: ALL_CHANNELS,
+            other: carol.data.channelId,
+          };
+          for (const [message, which, isReconnected] of script) {
+            const named = which === 'own' ? undefined : ids[which];
+            const changed = { ...message } as Record<string, unknown>;
+            for (const field of ['channelId', 'temporaryChannelId']) {
+              if (field in changed && named !== undefined) changed[field] = named;
             }
-            expect(bench.discarded).toEqual([]);
-            expect(bench.releaseFailures).toEqual([]);
-            carol.offer(1);
-            carol.settle();
-            expect(bench.channelOf('carol').htlcs.size).toBe(1);
-            const next = bench.restarted();
-            expect(next.discarded).toEqual([]);
-            expect(next.channelOf('carol').lifecycle).toBe('normal');
-          },
-        ),
-        { numRuns: 40 },
-      );
-    },
-  );
+            bench.receive('alice', changed as unknown as Message);
+            if (!isReconnected) continue;
+            bench.disconnect('alice');
+            bench.connect('alice');
+          }
+          expect(bench.discarded).toEqual([]);
+          expect(bench.releaseFailures).toEqual([]);
+          carol.offer(1);
+          carol.settle();
+          expect(bench.channelOf('carol').htlcs.size).toBe(1);
+          const next = bench.restarted();
+          expect(next.discarded).toEqual([]);
+          expect(next.channelOf('carol').lifecycle).toBe('normal');
+        },
+      ),
+      { numRuns: 40 },
+    );
+  });
 });

@@ -1,4 +1,5 @@
 /** Whole nodes sell at prices in other currencies. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';

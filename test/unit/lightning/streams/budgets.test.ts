@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { parsePurse } from '../../../../protocols/stream/purse.ts';
 import { toMsat, type Sat } from '../../../../protocols/units.ts';

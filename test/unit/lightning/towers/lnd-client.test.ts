@@ -1,3 +1,4 @@
+// @module-tag long
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it, vi } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';

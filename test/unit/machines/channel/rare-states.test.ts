@@ -1,4 +1,5 @@
 /** The rules of a message also hold in the short and rare states of a close, a quiescence and a splice. */
+// @module-tag long
 import { equals } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { MAX_CLOSES } from '../../../../machines/channel/simple-close/closes.ts';

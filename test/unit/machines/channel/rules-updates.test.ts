@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { violationOf } from '../../../../machines/channel/rules.ts';

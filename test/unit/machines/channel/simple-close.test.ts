@@ -1,3 +1,4 @@
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { snapshotOf } from '../../../../machines/channel/channel.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { answersTo } from '../../../../machines/channel/announcement/short-ids.ts';
 import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';

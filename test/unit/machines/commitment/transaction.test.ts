@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { compare } from 'uint8arrays/compare';
 import { describe, expect, it } from 'vitest';

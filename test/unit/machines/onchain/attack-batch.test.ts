@@ -1,3 +1,4 @@
+// @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** What a person confirms is the most that leaves, and it leaves once. */
+// @module-tag long
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { withSpendingKeys } from '../../../../src/api/answers/spend-once.ts';

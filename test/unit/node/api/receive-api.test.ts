@@ -1,3 +1,4 @@
+// @module-tag long
 import { parseBip21 } from '@getalby/lightning-tools';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { AddressResolver } from '../../../../src/adapters/lightning-address/address-resolver.ts';

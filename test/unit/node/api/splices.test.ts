@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { render } from '../../../../src/cli/topics.ts';

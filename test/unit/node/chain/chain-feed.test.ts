@@ -1,3 +1,4 @@
+// @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { scidFromParts } from '../../../../protocols/gossip/short-channel-id.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { decodeGossip } from '../../../../protocols/gossip/gossip-message.ts';
 import { formatScid, scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { ChannelPair, fundingDepth, reachConfirming } from '../../../harness/channel/pair.ts';

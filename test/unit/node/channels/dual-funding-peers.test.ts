@@ -1,4 +1,5 @@
 /** Other implementations, Core Lightning 26.06 above all, need these things in a dual funding beyond what BOLT 2 asks. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../../protocols/wire/messages.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import { renderPendingBody } from '../../../../src/cli/render/pending.ts';

@@ -1,4 +1,5 @@
 /** A peer can keep a splice out of the blocks, so a splice in leaves the confirmed coins that other channels' HTLCs need. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { nameOf } from '../../../../src/lightning/chain/onchain-resolver.ts';
 import { channelOf, settled } from '../../../harness/endings/endings.ts';

@@ -1,4 +1,5 @@
 /** A node accepts a zero-fee channel only if it could force close it, or if its owner knows the peer. */
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';

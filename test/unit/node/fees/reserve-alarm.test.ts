@@ -1,4 +1,5 @@
 /** A shop without coins is told of its fee reserve, and is alarmed only when money depends on it. */
+// @module-tag long
 import { expect, it, vi } from 'vitest';
 import { examine } from '../../../../src/daemon/doctor/examine.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';

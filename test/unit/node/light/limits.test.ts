@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { render } from '../../../../src/cli/topics.ts';
 import { behaviourOf } from '../../../../src/daemon/behaviour.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ELSEWHERE } from '../../../../src/devnet/testing/simulated/splices.ts';
 import { pairOf } from '../../../harness/dishonest/splicing.ts';

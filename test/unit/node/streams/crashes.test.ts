@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { BLOCKS, CAPACITY_SAT, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';
 

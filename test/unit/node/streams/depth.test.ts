@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { networks } from '../../../../src/daemon/config/written-forms.ts';
 import { marginsOf } from '../../../../src/lightning/streams/margins.ts';

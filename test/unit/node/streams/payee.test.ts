@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { CAPACITY_SAT, signatureOf, StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';

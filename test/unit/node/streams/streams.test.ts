@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { renderTransactions } from '../../../../src/cli/render/wallet.ts';

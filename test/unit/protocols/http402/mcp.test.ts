@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, test } from 'vitest';
 import { Http402Error } from '../../../../protocols/http402/errors.ts';
 import {

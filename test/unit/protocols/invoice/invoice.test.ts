@@ -1,3 +1,4 @@
+// @module-tag long
 import { bech32, utf8 } from '@scure/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -287,7 +288,7 @@ describe('for arbitrary text', () => {
     }
   };
 
-  it('reading it throws an InvoiceError or nothing', { tags: 'long' }, () => {
+  it('reading it throws an InvoiceError or nothing', () => {
     // The last is the Kelvin sign, whose lower case is a k.
     const character = fc.constantFrom(...TAG_LETTERS, '1', 'b', 'A', '\u212a');
     const mutated = fc

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { concat } from 'uint8arrays/concat';
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { Transaction } from 'bitcoinjs-lib';
 import fc from 'fast-check';

@@ -1,3 +1,4 @@
+// @module-tag long
 import fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { describe, expect, expectTypeOf, test } from 'vitest';

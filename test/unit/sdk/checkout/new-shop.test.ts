@@ -1,4 +1,5 @@
 /** A shop without a channel asks for less than a channel costs, on every page that asks people for money. */
+// @module-tag long
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Orders on whole nodes, and a buyer who pays late, twice or too much, and pokes at the public routes. */
+// @module-tag long
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { payer } from '../../../../src/sdk/pay/payer.ts';
 import { errorOf, market } from '../../../harness/pay/market.ts';

@@ -1,4 +1,5 @@
 /** Paid routes that redirect, before the real paywall. */
+// @module-tag long
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** A client that sends what a browser does, and a dishonest one that changes it. test/e2e/checkout.test.ts has Chromium. */
+// @module-tag long
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** nginx answers 400 to a request with a line above 8,192 bytes. */
+// @module-tag long
 import { createServer } from 'node:http';
 import { fetchWithL402, fetchWithMpp } from '@getalby/lightning-tools/402';
 import { expect, it } from 'vitest';

@@ -1,4 +1,5 @@
 /** nginx answers 502 to a response whose headers exceed 4,096 bytes, and 400 to a request with a line above 8,192. */
+// @module-tag long
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

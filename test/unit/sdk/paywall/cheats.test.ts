@@ -1,4 +1,5 @@
 /** Buyers who try to get more than they pay for, or to keep others from buying. */
+// @module-tag long
 import { once } from 'node:events';
 import {
   createServer,

@@ -1,4 +1,5 @@
 /** A paywall before a whole node sells at prices in dollars while the rate moves. */
+// @module-tag long
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';

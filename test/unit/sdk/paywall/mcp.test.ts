@@ -1,3 +1,4 @@
+// @module-tag long
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Paywall } from '../../../../src/sdk/paywall/paywall.ts';

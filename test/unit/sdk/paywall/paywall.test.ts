@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { hmacSha256 } from '../../../../protocols/crypto/hash.ts';
 import { fromBase64, toBase64 } from '../../../../protocols/http402/base64.ts';

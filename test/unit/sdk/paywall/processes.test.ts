@@ -1,4 +1,5 @@
 /** Paywalls that share a folder. They talk over its socket, whether they are in one process or in several. */
+// @module-tag long
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';

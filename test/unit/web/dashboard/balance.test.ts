@@ -1,4 +1,5 @@
 /** The overview's balance counts each satoshi once, after every step of a node. */
+// @module-tag long
 import { expect, it, onTestFinished } from 'vitest';
 import { sumOf } from '../../../../protocols/units.ts';
 import { overviewOf } from '../../../../src/api/answers/overview-api.ts';

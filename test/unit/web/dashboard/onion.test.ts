@@ -1,4 +1,5 @@
 /** Compares what the mesh view shows of a payment with the HTLCs on the wire, whose onions each node's key peels. */
+// @module-tag long
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { PeerPair } from '../../../../harness/streams/peer-pair.ts';

@@ -1,4 +1,5 @@
 /** A payer shows one channel both to a node, as its peer, and to the paywall of that node. */
+// @module-tag long
 import { expect, it, vi } from 'vitest';
 import { StreamAccepter } from '../../../../../src/lightning/streams/stream-accepter.ts';
 import { createClient } from '../../../../../src/sdk/client/client.ts';

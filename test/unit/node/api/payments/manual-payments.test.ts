@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { TestNode } from '../../../../../src/devnet/testing/testing.ts';
 import { diamond, payerWithBudget, scidOf } from '../../../../harness/mesh/diamond.ts';

@@ -1,4 +1,5 @@
 /** Whole nodes keep and show what comes with a payment: an LNURL's success action, and a keysend's message. */
+// @module-tag long
 import { createCipheriv } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { parseScid } from '../../../../../protocols/gossip/short-channel-id.ts';
 import { diamond, scidOf } from '../../../../harness/mesh/diamond.ts';

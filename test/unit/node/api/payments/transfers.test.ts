@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';

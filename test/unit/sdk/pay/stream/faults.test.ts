@@ -1,4 +1,5 @@
 /** Servers that lie or fail, and answers that are lost: what a payer signs then. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { payer } from '../../../../../src/sdk/pay/payer.ts';
 import { FakePayee, makePurse } from '../../../../harness/pay/fake-payee.ts';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { readStreamRequest } from '../../../../../protocols/http402/stream-method.ts';
