@@ -56,6 +56,11 @@ it('fails a run that finds no test, or a file that cannot be loaded', async () =
   });
 });
 
+it('builds nothing when npm 10 runs `prepare` during the installation', async () => {
+  const asNpm10 = ['npm_command=ci', 'npm_config_ignore_scripts=true', process.execPath];
+  expect(await run('env', ...asNpm10, 'scripts/setup/main.mjs', 'package')).toEqual({ status: 0, said: '' });
+});
+
 it('builds once for two commands at the same time, and only what a cluster needs', async () => {
   const both = await Promise.all([1, 2].map(() => run('./scripts/cluster', '--nodes', '2', '--check')));
   for (const each of both) expect(each).toEqual({ status: 0, said: expect.stringContaining('payments arrived') });
