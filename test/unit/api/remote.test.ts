@@ -1,12 +1,13 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 // @module-tag long
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
-import { connect as connectTcp } from 'node:net';
+import { connect as connectTcp, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { runCommandLine } from '../../../src/cli/main.ts';
 import { ownCertificate } from '../../../src/daemon/certificate.ts';
 import type { ApiServer } from '../../../src/daemon/http/server.ts';
@@ -130,13 +131,20 @@ it('shows the key of the certificate in use, also after somebody else has renewe
 
 it('stops although a stranger keeps a connection without a word', async () => {
   const other = await serve(fake, clock, 0, await remoteAccess({ remote: REMOTE, dataDir }, clock));
+  const accepted: Socket[] = [];
+  const note = (message: unknown): void => void accepted.push((message as { socket: Socket }).socket);
+  subscribe('net.server.socket', note);
+  onTestFinished(() => void unsubscribe('net.server.socket', note));
   const stranger = connectTcp(Number(other.remote?.addresses[0]?.split(':')[1]), '127.0.0.1');
   const gone = once(stranger, 'close');
   await once(stranger, 'connect');
   // The server accepts connections in their order, so it has the stranger's too once it has answered this request.
   await createClient({ url: `https://${other.remote?.addresses[0]}`, token: TOKEN, ...other.remote }).getinfo();
+  const atServer = accepted.find(({ remotePort }) => remotePort === stranger.localPort);
   const closed = other.close();
   clock.advance(5_000);
+  // The timeout of the TLS handshake would end the connection too, but only later.
+  expect(atServer?.destroyed).toBe(true);
   await Promise.all([closed, gone]);
 });
 
