@@ -1,8 +1,10 @@
 /** Lets one process at a time install or build in a checkout. It uses no package, since none may be installed yet. */
 import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+
+const RENEW_MS = 1_000;
+const EXPIRY_MS = 60_000;
 
 /**
  * @param {string} folder
@@ -11,8 +13,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
  */
 function isHeld(folder, ticket) {
   try {
-    // After a reboot, another process may have that id.
-    if (statSync(join(folder, ticket)).mtimeMs < Date.now() - 1_000 * uptime()) return false;
+    // Another process may have got the id of a killed one, but it does not renew the ticket.
+    if (statSync(join(folder, ticket)).mtimeMs < Date.now() - EXPIRY_MS) return false;
     return process.kill(Number(ticket), 0);
   } catch (error) {
     return /** @type {NodeJS.ErrnoException} */ (error).code === 'EPERM';
@@ -39,9 +41,13 @@ export async function withLock(folder, work) {
     if (tries === 5) process.stderr.write(`Waiting for another build (${join(folder, other)} names its process) …\n`);
     await sleep(100 + 200 * Math.random());
   }
+  const renewal = setInterval(() => writeFileSync(own, ''), RENEW_MS);
   try {
+    for (const ticket of readdirSync(folder))
+      if (!isHeld(folder, ticket)) rmSync(join(folder, ticket), { force: true });
     return await work();
   } finally {
+    clearInterval(renewal);
     rmSync(own, { force: true });
   }
 }

@@ -1,13 +1,18 @@
-/** Usage: node scripts/setup/main.mjs <step>… Brings these steps of `prepare.mjs` up to date. */
+/** Usage: node scripts/setup/main.mjs [--keep-build] <step>… Brings these steps of `steps.mjs` up to date. */
+import { parseArgs } from 'node:util';
 import { say, SetupError } from './commands.mjs';
 import { prepare } from './prepare.mjs';
+import { keepBuild } from './steps.mjs';
 
 // Before npm 11, `npm ci --ignore-scripts` still runs the script `prepare`, since the checkout is linked as a package. The
 // build would then wait for ever for the lock that the installation holds.
-const isUnasked = process.env.npm_command === 'ci' && process.env.npm_config_ignore_scripts === 'true';
+const isUnasked = process.env.RUNNEL_INSTALLING !== undefined;
+
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { 'keep-build': { type: 'boolean' } } });
+if (values['keep-build']) keepBuild();
 
 try {
-  if (!isUnasked) await prepare(process.argv.slice(2));
+  if (!isUnasked) await prepare(positionals);
 } catch (error) {
   if (!(error instanceof SetupError)) throw error;
   say(error.message);

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { root, say, SetupError } from './commands.mjs';
 import { withLock } from './lock.mjs';
-import { groups, STAMPS, steps } from './steps.mjs';
+import { A_CHART, groups, STAMPS, steps } from './steps.mjs';
 
 /** @import { Step } from './steps.mjs' */
 
@@ -66,9 +66,12 @@ async function runTogether(wanted) {
  * @returns {Promise<void>}
  */
 export async function prepare(names) {
-  const wanted = [...new Set(names.flatMap(withNeeds))];
-  if (wanted.every(isCurrent)) return;
+  const asked = names.flatMap(withNeeds);
+  if (asked.every(isCurrent)) return;
   await withLock(join(root, 'dist/.lock'), async () => {
+    // A new dashboard deletes the charts, which a running node may serve.
+    const losesCharts = asked.some((step) => step === steps.dashboard) && existsSync(join(root, A_CHART));
+    const wanted = [...new Set([...asked, ...(losesCharts ? withNeeds('charts') : [])])];
     // A program builds a page on its first use only if the page has no stamp, so the outdated stamps must go.
     for (const step of Object.values(steps))
       if (step.stamp.startsWith(STAMPS) && !isCurrent(step)) rmSync(join(root, step.stamp), { force: true });

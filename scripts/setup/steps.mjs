@@ -1,6 +1,6 @@
 /** Lists the steps that install and build a checkout. `prepare.mjs` runs them. */
 import { createHash } from 'node:crypto';
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { node, outputOf, root, SetupError, tool } from './commands.mjs';
 
@@ -16,6 +16,7 @@ import { node, outputOf, root, SetupError, tool } from './commands.mjs';
 
 /** `src/adapters/process/first-use.ts` reads this folder too. */
 export const STAMPS = 'dist/.stamps';
+export const A_CHART = 'dist/dashboard/charts/channel.json';
 const SOURCES = ['examples', 'machines', 'protocols', 'scripts', 'src'];
 const SETTINGS = /^(package(-lock)?\.json|tsconfig.*\.json|vite\..*\.ts)$/;
 const MAINNET = 'src/devnet/stand-ins/mainnet';
@@ -32,8 +33,17 @@ const filesIn = (folder) =>
 /** @type {string | undefined} */
 let sources;
 
+let keepsBuild = false;
+
+/**
+ * Makes the steps treat the sources as unchanged since the last build. A running program adds a page in this way, since a
+ * new build would replace the files that the program uses.
+ */
+export const keepBuild = () => void (keepsBuild = true);
+
 /** Reads the sources once, before the build. So a file that is saved during the build causes another one. */
 function stateOfSources() {
+  if (keepsBuild && existsSync(join(root, STAMPS, 'modules'))) return read(`${STAMPS}/modules`);
   if (sources !== undefined) return sources;
   const paths = [...readdirSync(root).filter((name) => SETTINGS.test(name)), ...SOURCES.flatMap(filesIn)];
   const times = paths.map((path) => `${path} ${statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs}`);
@@ -59,8 +69,9 @@ const installing = (folder, title) => ({
   output: join(folder, 'node_modules'),
   async run() {
     const command = ['npm', 'ci', '--ignore-scripts', '--loglevel=error', '--no-audit', '--no-fund'];
+    const env = { ...process.env, RUNNEL_INSTALLING: '1' };
     // On Windows, npm is a batch file.
-    await outputOf(command, { cwd: join(root, folder), shell: process.platform === 'win32' }).catch((error) => {
+    await outputOf(command, { cwd: join(root, folder), env, shell: process.platform === 'win32' }).catch((error) => {
       throw new SetupError(`${error.message}\nCheck that the npm registry is reachable (npm ping).`);
     });
   },
@@ -104,7 +115,7 @@ const BUILDS = {
     title: 'Laying out the statecharts',
     // The build of the dashboard empties its folder.
     needs: ['modules', 'dashboard'],
-    output: 'dist/dashboard/charts/channel.json',
+    output: A_CHART,
     run: () => build(node('dist/src/web/statechart/generate.js', 'dashboard', 'dist/dashboard/charts')),
   },
   viewer: {
@@ -159,7 +170,8 @@ export const steps = {
 };
 
 /**
- * Names several steps at once. No step needs `packages`, since `npm ci` itself runs the build.
+ * Names several steps at once. The builds do not list `packages` among their needs: a user's own `npm ci` starts a build,
+ * which must not install again.
  *
  * @type {Readonly<Record<string, readonly string[]>>}
  */

@@ -1,6 +1,15 @@
 /** The scripts as a user meets them in a checkout that has its packages, but no build. The tests build on each other. */
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -44,6 +53,16 @@ it('runs each test of a named file once, counts them, and builds nothing', async
   expect({ status, isBuilt: has('dist') }).toEqual({ status: 1, isBuilt: false });
 });
 
+it("fails CI's tier if a test skips itself", async () => {
+  const tests = "import { it } from 'vitest'; it('passes', () => {}); it.skipIf(true)('lacks a program', () => {});";
+  writeFileSync(join(checkout, 'test/unit/sample.test.ts'), tests);
+  expect(await run('./scripts/test', 'test/unit/sample.test.ts')).toMatchObject({ status: 0 });
+  expect(await run('./scripts/test', '--ci', 'test/unit/sample.test.ts')).toEqual({
+    status: 1,
+    said: expect.stringContaining('FAILED because it was skipped: test/unit/sample.test.ts > lacks a program'),
+  });
+});
+
 it('fails a run that finds no test, or a file that cannot be loaded', async () => {
   expect(await run('./scripts/test', 'test/unit/nothing')).toEqual({
     status: 1,
@@ -57,8 +76,10 @@ it('fails a run that finds no test, or a file that cannot be loaded', async () =
 });
 
 it('builds nothing when npm 10 runs `prepare` during the installation', async () => {
-  const asNpm10 = ['npm_command=ci', 'npm_config_ignore_scripts=true', process.execPath];
-  expect(await run('env', ...asNpm10, 'scripts/setup/main.mjs', 'package')).toEqual({ status: 0, said: '' });
+  expect(await run('env', 'RUNNEL_INSTALLING=1', process.execPath, 'scripts/setup/main.mjs', 'package')).toEqual({
+    status: 0,
+    said: '',
+  });
 });
 
 it('builds once for two commands at the same time, and only what a cluster needs', async () => {
@@ -68,13 +89,19 @@ it('builds once for two commands at the same time, and only what a cluster needs
   expect(['dashboard', 'playground', 'viewer', 'demo'].filter((page) => has(`dist/${page}`))).toEqual(['dashboard']);
 });
 
-it('lays out the statecharts when a dashboard first asks for one', async () => {
+it('lays out the statecharts when a dashboard first asks for one, and keeps them through the next build', async () => {
   expect(has('dist/dashboard/charts/htlc.json')).toBe(false);
   const cluster = new Program(join(checkout, 'scripts/cluster'), ['--nodes', '2'], { cwd: checkout, env });
   onTestFinished(async () => void (await cluster.stop()));
   const link = await cluster.says(/watch it at (http:\S+)/);
-  const answer = await fetch(new URL('/charts/htlc.json', link));
-  expect(await answer.json()).toMatchObject({ name: 'htlc' });
+  const chart = async () => (await fetch(new URL('/charts/htlc.json', link))).json();
+  const saidBefore = cluster.stderr.length;
+  appendFileSync(join(checkout, 'examples/shop/README.md'), 'An edit causes no build under a running cluster.');
+  expect(await chart()).toMatchObject({ name: 'htlc' });
+  expect(cluster.stderr.slice(saidBefore)).not.toMatch(/Compiling|Building the dashboard/);
+
+  expect(await run(process.execPath, 'scripts/setup/main.mjs', 'dashboard')).toMatchObject({ status: 0 });
+  expect(await chart()).toMatchObject({ name: 'htlc' });
 });
 
 it('builds the audit viewer on its first use', async () => {

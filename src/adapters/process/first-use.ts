@@ -16,7 +16,7 @@ export async function buildOnFirstUse(part: LatePart): Promise<void> {
   const above = fileURLToPath(new URL('../../../', import.meta.url));
   const root = import.meta.url.endsWith('.ts') ? above : join(above, '..');
   if (!existsSync(join(root, SETUP)) || existsSync(join(root, 'dist/.stamps', part))) return;
-  const child = spawn(process.execPath, [SETUP, part], { cwd: root, stdio: ['ignore', 2, 2] });
+  const child = spawn(process.execPath, [SETUP, '--keep-build', part], { cwd: root, stdio: ['ignore', 2, 2] });
   const [status] = await once(child, 'close');
   if (status !== 0)
     throw new RunnelError('not_compiled', `the ${part} could not be built: run npm run build in ${root}`, { part });

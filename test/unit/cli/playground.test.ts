@@ -4,11 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { browserBundle } from '../../../scripts/bundling/browser-bundle.ts';
 import { runCommandLine } from '../../../src/cli/main.ts';
+import { compilePrograms } from '../../harness/cluster/programs.ts';
 
 let folder: string;
+beforeAll(compilePrograms);
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'runnel-playground-'))));
 afterEach(() => rmSync(folder, { recursive: true }));
 

@@ -1,7 +1,16 @@
 // @module-tag long
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -40,12 +49,20 @@ it('says what it waits for, and goes on when that process is killed', async () =
   expect(await once(second, 'close')).toEqual([0, null]);
 });
 
-it('ignores a ticket from before the last reboot, although a process has its id', async () => {
+it('deletes a ticket that nobody renews, although a process has its id', async () => {
   const ticket = join(lock, String(process.ppid));
   mkdirSync(lock);
   writeFileSync(ticket, '');
   utimesSync(ticket, 0, 0);
-  expect(await withLock(lock, async () => 'done')).toBe('done');
+  expect(await withLock(lock, async () => readdirSync(lock))).toEqual([String(process.pid)]);
+});
+
+it('renews the ticket of a long build', async () => {
+  const ticket = join(lock, String(process.pid));
+  await withLock(lock, async () => {
+    utimesSync(ticket, 0, 0);
+    await expect.poll(() => statSync(ticket).mtimeMs).toBeGreaterThan(0);
+  });
 });
 
 it('is released when the work fails', async () => {
