@@ -17,8 +17,11 @@ export interface TestFile {
 /** CI's tier has these files of `test/e2e` and `test/interop`. */
 export const WITH_PROCESSES_IN_CI: readonly string[] = [
   'test/e2e/audit-viewer.test.ts',
+  'test/e2e/daemon-memory.test.ts',
   'test/e2e/dashboard.test.ts',
+  'test/e2e/imports.test.ts',
   'test/e2e/kill-forwarder.test.ts',
+  'test/e2e/noise-keys.test.ts',
   'test/e2e/package.test.ts',
   'test/e2e/released-log.test.ts',
   'test/e2e/released.test.ts',
@@ -28,11 +31,17 @@ export const WITH_PROCESSES_IN_CI: readonly string[] = [
   'test/interop/endings-ldk.test.ts',
 ];
 
-function testFile(path: string): TestFile {
-  const text = readFileSync(join(import.meta.dirname, '..', path), 'utf8');
+function tierOfFile(path: string, text: string, hasProcesses: boolean): Tier {
+  // Vitest takes a file's tags from comments of either kind.
+  const tags = [...text.matchAll(/(?:\/\/|\*)\s*@module-tag\s+([\w/-]+)/g)].map(([, tag]) => tag);
+  if (tags.includes('extra')) return 'extra';
+  if (hasProcesses) return WITH_PROCESSES_IN_CI.includes(path) ? 'ci' : 'extra';
+  return tags.includes('long') ? 'ci' : 'quick';
+}
+
+export function testFile(path: string, text: string): TestFile {
   const hasProcesses = /^test\/(e2e|interop)\//.test(path);
-  const isLong = /^\/\/ @module-tag long$/m.test(text);
-  const own: Tier = hasProcesses ? (WITH_PROCESSES_IN_CI.includes(path) ? 'ci' : 'extra') : isLong ? 'ci' : 'quick';
+  const own = tierOfFile(path, text, hasProcesses);
   const tiers = new Set([own]);
   // A file that has these words for another reason is loaded in vain, but no tagged test is missed.
   if (own === 'quick' && /'long'|\blongAfter\(/.test(text)) tiers.add('ci');
@@ -44,4 +53,4 @@ export const testFiles: readonly TestFile[] = readdirSync(import.meta.dirname, {
   .map((name) => `test/${name.replaceAll(sep, '/')}`)
   .filter((path) => path.endsWith('.test.ts') && !path.includes('/node_modules/'))
   .sort()
-  .map(testFile);
+  .map((path) => testFile(path, readFileSync(join(import.meta.dirname, '..', path), 'utf8')));

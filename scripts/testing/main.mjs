@@ -106,15 +106,15 @@ async function runTiers(words) {
     process.env.RUNNEL_PROPERTY_SEED ??= String(randomInt(2 ** 30));
     say(`To repeat the properties' cases of this run, set RUNNEL_PROPERTY_SEED=${process.env.RUNNEL_PROPERTY_SEED}`);
   }
-  if (await namesFiles(args)) return runVitest(hasCi ? chosen : args);
-
-  say(`Running the ${tiers.length === 1 ? 'tier' : 'tiers'} ${new Intl.ListFormat('en').format(tiers)} …`);
-  if (hasCi) await check('the build', () => prepare(['extras', 'everything']));
-  const types = hasCi && check('the types', () => outputOf(node('scripts/setup/typecheck.mjs')));
-  await Promise.all([types, isRest || lint(), runVitest(chosen)]);
+  if (await namesFiles(args)) await runVitest(hasCi ? chosen : args);
+  else {
+    say(`Running the ${tiers.length === 1 ? 'tier' : 'tiers'} ${new Intl.ListFormat('en').format(tiers)} …`);
+    if (hasCi) await check('the build', () => prepare(['extras', 'everything']));
+    const types = hasCi && check('the types', () => outputOf(node('scripts/setup/typecheck.mjs')));
+    await Promise.all([types, isRest || lint(), runVitest(chosen)]);
+  }
   // Otherwise a machine that lacks a program would pass with fewer tests.
-  if (isCi && !hasExtra && args.length === 0)
-    total.failed.push(...total.skipped.splice(0).map((name) => `because it was skipped: ${name}`));
+  if (isCi && !hasExtra) total.failed.push(...total.skipped.splice(0).map((name) => `because it was skipped: ${name}`));
 }
 
 /** The failures come last, so that the end of a long output shows them. */

@@ -19,12 +19,13 @@ const CLEAR_LINE = process.stderr.isTTY ? '\r\u001b[K' : '';
 export const minutesOf = (ms) => `${Math.floor(ms / 60_000)}:${String(Math.floor(ms / 1_000) % 60).padStart(2, '0')}`;
 
 /**
- * Vitest also marks those tests of a file as skipped that belong to another tier.
+ * Vitest also marks those tests of a file as skipped that belong to another tier, or that `-t` leaves out.
  *
  * @param {TestCase} test
  * @returns {boolean}
  */
-const isInItsTier = ({ project, tags }) =>
+const wasChosen = ({ project, tags }) =>
+  project.config.testNamePattern === undefined &&
   (project.config.tagsFilter ?? []).every((tag) => tags.includes(tag.replace('!', '')) !== tag.startsWith('!'));
 
 /** @type {(module: TestModule) => string} */
@@ -85,7 +86,7 @@ export default class Progress {
       const [name, result] = [`${file} > ${test.fullName}`, test.result()];
       if (result.state === 'passed') passed[tier] = (passed[tier] ?? 0) + 1;
       else if (result.state === 'failed') this.#fail(module, name, result.errors);
-      else if (isInItsTier(test)) skipped.push('note' in result && result.note ? `${name} (${result.note})` : name);
+      else if (wasChosen(test)) skipped.push('note' in result && result.note ? `${name} (${result.note})` : name);
     }
   }
 

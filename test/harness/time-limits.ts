@@ -4,4 +4,4 @@ import { askedCases, isThorough } from './effort.ts';
 export const TEST_LIMIT_MS = isThorough || askedCases !== undefined ? 0 : 15 * 60_000;
 
 /** A test waits so long for something that happens in real time. Only a test that is going to fail uses it up. */
-export const PATIENCE_MS = 90_000;
+export const PATIENCE_MS = 120_000;

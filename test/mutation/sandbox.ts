@@ -56,7 +56,11 @@ export class Sandbox {
     const results = new Map<string, FileResult>();
     for (const line of readFileSync(events, 'utf8').split('\n').slice(0, -1)) {
       const event = JSON.parse(line) as FileResult;
-      results.set(event.file, { ...results.get(event.file), ...event });
+      // A file with tests in two tiers runs twice.
+      const earlier = results.get(event.file);
+      const reached = [...new Set([...(earlier?.reached ?? []), ...(event.reached ?? [])])];
+      const seconds = event.seconds === undefined ? earlier?.seconds : event.seconds + (earlier?.seconds ?? 0);
+      results.set(event.file, { ...earlier, ...event, reached, seconds });
     }
     if (results.size === 0) throw new Error(`vitest ran none of ${files.join(', ')}:\n${output}`);
     const all = [...results.values()];

@@ -1,8 +1,7 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
-
-const TIMEOUT_MS = 120_000;
+import { PATIENCE_MS } from '../time-limits.ts';
 
 /** A process with all that it has printed so far. */
 export class Program {
@@ -35,7 +34,7 @@ export class Program {
 
   /** Rejects with the output if the process ends first. */
   until(holds: () => boolean, what = String(holds)): Promise<void> {
-    return waitUntil(what, TIMEOUT_MS, () => {
+    return waitUntil(what, PATIENCE_MS, () => {
       if (holds()) return undefined;
       if (!this.#hasEnded) return this.said;
       const { exitCode, signalCode } = this.child;
