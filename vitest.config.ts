@@ -11,7 +11,7 @@ import { testFiles, type TestFile } from './test/tiers.ts';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 type Choice = (file: TestFile) => boolean;
-type Variables = Partial<Record<'RUNNEL_CHAIN' | 'RUNNEL_MEMPOOL' | 'RUNNEL_REPLAY' | 'RUNNEL_TIER', string>>;
+type Variables = Partial<NodeJS.ProcessEnv>;
 
 const tags = [
   { name: 'long', description: "Moves a test from the quick tier to CI's." },
@@ -32,7 +32,7 @@ const isIsolated: Choice = ({ path, text }) =>
 
 /** The variables run the same tests on a real bitcoind, with light nodes, or on a cluster mempool: see these files. */
 function setupFilesFor(own: Variables): string[] {
-  const { RUNNEL_CHAIN, RUNNEL_MEMPOOL, RUNNEL_REPLAY, RUNNEL_TRANSITIONS } = { ...process.env, ...own };
+  const { RUNNEL_CHAIN, RUNNEL_MEMPOOL, RUNNEL_REPLAY, RUNNEL_TRANSITIONS }: Variables = { ...process.env, ...own };
   return [
     'test/harness/property-seed.ts',
     ...(RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),

@@ -288,7 +288,7 @@ describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespa
   });
 });
 
-describe('the example shop, in a project of its own', () => {
+describe('the example shop, in a project of its own', { tags: 'extra' }, () => {
   const shop = (): string => at('from file');
   const passes = async (command: string): Promise<string> => {
     const { isOk, said } = await typed(shop(), command);
