@@ -15,7 +15,7 @@ export interface Funder {
   readonly contributionSat: bigint;
 }
 
-/** Each side has one coin of 2,000,000 sat. */
+/** Each side has one UTXO of 2,000,000 sat, or a larger one if it contributes more than that. */
 export function partOf(
   { signer, contributionSat: amountSat }: Funder,
   feeratePerKw: number,
@@ -24,12 +24,13 @@ export function partOf(
   if (amountSat === 0n) return { contribution: { amountSat, inputs: [], outputs: [] }, previousTransactions: [] };
   const path = { chain: 0, index: 1 } as const;
   const script = p2wpkh(signer.onchain.publicKey(path));
+  const utxoSat = amountSat < 2_000_000n ? 2_000_000n : 2n * amountSat;
   const deposit = new Transaction();
   deposit.addInput(new Uint8Array(32).fill(2), 0);
-  deposit.addOutput(script, 2_000_000n);
-  const inputs = [{ txid: deposit.getHash(), outputIndex: 0, amountSat: 2_000_000n, script, path }];
+  deposit.addOutput(script, utxoSat);
+  const inputs = [{ txid: deposit.getHash(), outputIndex: 0, amountSat: utxoSat, script, path }];
   const weight = weightOf({ inputs, outputs: [{ script, amountSat }] }, openingWeight(isInitiator));
-  const outputs = [{ script, amountSat: 2_000_000n - amountSat - feeFor(weight, feeratePerKw) }];
+  const outputs = [{ script, amountSat: utxoSat - amountSat - feeFor(weight, feeratePerKw) }];
   return { contribution: { amountSat, inputs, outputs }, previousTransactions: [deposit.toBuffer()] };
 }
 

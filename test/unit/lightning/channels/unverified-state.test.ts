@@ -39,7 +39,11 @@ function commitmentOf(index: number, outputIndex = 0, locktime = 0x2000_0001) {
 }
 
 /** `stored` has the stored doubts by the index of their channel, and under -1 the one that the last stop has left. */
-async function started(stored: Record<number, Fake>, list: Fake[], { repaired, repairedIndexes = [] }: Fake = {}) {
+async function started(
+  stored: Record<number, Fake>,
+  list: Fake[],
+  { repaired, repairedIndexes = [], signer }: Fake = {},
+) {
   const database = openDatabase({ path: ':memory:' });
   onTestFinished(() => database.close());
   const store = new UnverifiedStore(database);
@@ -47,7 +51,7 @@ async function started(stored: Record<number, Fake>, list: Fake[], { repaired, r
   const [clock, alarms, turn] = [new VirtualClock(), fakeAlarms(), fakeTurn()];
   const [recover, broadcastChannelTx, update] = [vi.fn(), vi.fn(), vi.fn()];
   const unverifiedChannels = new UnverifiedChannels(
-    fake({ database, randomBytes: () => [35, 7], repaired }),
+    fake({ database, randomBytes: () => [35, 7], repaired, signer }),
     fake({
       tasks: new Tasks(clock),
       channels: { ...fakeChannels(list), nextIndex: 10, recover },
@@ -78,6 +82,11 @@ async function started(stored: Record<number, Fake>, list: Fake[], { repaired, r
 }
 
 describe('a start after an unclean stop', () => {
+  it('trusts the channels of a node with a validating signer, also at the next start', async () => {
+    const { onDisk } = await started({ [-1]: 'crashed' }, [channelOf(1)], { signer: { isRemote: true } });
+    expect(onDisk()).toEqual({});
+  });
+
   it.each<Fake[]>([
     ['crashed', 'unconfirmed', 10 + 1_000 + 0x307],
     ['unconfirmed', 'unconfirmed', 10 + 1_000 + 0x307],

@@ -45,6 +45,15 @@ describe('the opening of a dual-funded channel', () => {
     ]);
   });
 
+  it('has the accepter send tx_signatures first, even if its inputs are worth more', () => {
+    const pair = new ChannelPair({ contributionSat: 5_000_000n });
+    pair.alice.send({ type: 'open', pushMsat: 0n });
+    expect(talk(pair).filter((line) => line.endsWith('tx_signatures'))).toEqual([
+      'bob tx_signatures',
+      'alice tx_signatures',
+    ]);
+  });
+
   it('waits for the depth of its own policy, whatever the accepter asks', () => {
     const pair = opening(undefined, { policies: { bob: { minimumDepth: 1 } } });
     confirm(pair, 2);

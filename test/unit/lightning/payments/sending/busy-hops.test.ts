@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Tasks } from '../../../../../src/common/runtime/tasks.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { BusyHops } from '../../../../../src/lightning/payments/sending/busy-hops.ts';
@@ -9,9 +9,9 @@ const failure = (hopIndex: number, type = 'temporary_channel_failure') =>
   fake({ type: 'failed', hopIndex, failure: { type } });
 const exclusion = { channels: [2n] };
 
-function setUp() {
+function setUp(run?: (work: () => void) => void) {
   const clock = new VirtualClock(100_000);
-  const busy = new BusyHops(clock, new Tasks(clock));
+  const busy = new BusyHops(clock, new Tasks(clock, run));
   let count = 0;
   /** Sends a new payment in one part, by default from our peer `a` to `b`. */
   const send = (amountMsat = 1_000n, route = {}, more = {}) => {
@@ -37,6 +37,16 @@ function setUp() {
   const due = () => [1, 2, 3, 4].flatMap(() => busy.takeNext()?.key ?? []);
   return { clock, busy, send, again, refuse, settle, queue, due };
 }
+
+it('wakes the sender while a single payment waits', () => {
+  const woken = vi.fn((work) => work());
+  const { clock, send, queue } = setUp(woken);
+  send();
+  queue(send());
+  clock.advance(250);
+  clock.advance(250);
+  expect(woken).toHaveBeenCalledTimes(2);
+});
 
 describe('temporary_channel_failure means a lack of slots', () => {
   it.each<Fake[]>([

@@ -1,7 +1,9 @@
 // @module-tag long
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
+import { atOnce } from '../../../../../src/common/runtime/slices.ts';
+import { onDamagedRow } from '../../../../../src/common/storage/damaged-rows.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';
 import { TokenCharges } from '../../../../../src/lightning/payments/budgets/token-charges.ts';
 import { CircuitStore } from '../../../../../src/lightning/payments/storage/circuit-store.ts';
@@ -97,6 +99,30 @@ it('has the totals of all rows, whether they came before the migration or after 
     }),
     { numRuns: 30 },
   );
+});
+
+it('counts the rows themselves only if a stored count is negative, and reports that', () => {
+  const database = openDatabase({ path: ':memory:' });
+  onTestFinished(() => database.close());
+  database.migrate('payments', paymentsMigrations);
+  const damaged: string[] = [];
+  onDamagedRow(database, ({ table, cause }) => table === 'payment_totals' && damaged.push(cause));
+  for (const id of [0, 1]) apply(database, { id, state: STATES[1], atMs: 1 });
+  const payments = new PaymentStore(database);
+  expect([payments.list({}).total, damaged]).toEqual([2, []]);
+  database.run('UPDATE payment_totals SET total = -5');
+  expect([payments.list({}).total, damaged]).toEqual([2, ['a count is negative']]);
+});
+
+it('skips only the forwards of the chosen channels for an offset', () => {
+  const database = openDatabase({ path: ':memory:' });
+  onTestFinished(() => database.close());
+  database.migrate('payments', paymentsMigrations);
+  const hours = [0, 0, 1, 1];
+  hours.forEach((hour, id) => apply(database, { id, state: STATES[1], atMs: hour * HOUR_MS + id }));
+  database.run('UPDATE circuits SET incoming_channel = 7 WHERE incoming_htlc_u64 = 0');
+  const query = { sinceMs: 0, untilMs: 2 * HOUR_MS - 1, offset: 2, limit: 10, incoming: [0] };
+  expect(atOnce(new CircuitStore(database).settled(query)).map(({ incomingHtlcId }) => incomingHtlcId)).toEqual([3n]);
 });
 
 it("has a token's charges of any window, also if the clock goes back", () => {

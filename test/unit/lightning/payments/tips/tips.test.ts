@@ -116,6 +116,16 @@ describe('tips', () => {
     expect(listener.hub.listTips()).toEqual([]);
   });
 
+  it('that are canceled in the turn in which they are due are not sent, while the others are', async () => {
+    const { net, listener, host, app } = podcast();
+    await tip(net, tipOf(net, 1_000_000n));
+    const canceled = listener.hub.cancelTips(app.nodeId);
+    net.clock.advance(MINUTE_MS);
+    await after(net, canceled);
+    await pass(net, 2);
+    expect([got(host).msat, got(app).msat]).toEqual([900_000n, 0n]);
+  });
+
   it('that were canceled are not sent again if their payment fails', async () => {
     const { net, listener, host } = podcast();
     await tip(net, tipOf(net, 100_000n, { shares: [{ nodeId: host.nodeId, split: 1, isFee: false }] }));

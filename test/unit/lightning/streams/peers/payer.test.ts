@@ -91,6 +91,12 @@ it.each([
   expect(parts.streams.get(0).signedMsat).toBe(5_000n);
 });
 
+it('signs nothing for a channel that it is closing, although the peer still takes payments', async () => {
+  const { pay, streams } = await opened();
+  streams.put({ ...streams.get(0), state: 'closing' });
+  expect([await stateOf(pay()), streams.get(0).signedMsat]).toEqual(['stream_closing', 5_000n]);
+});
+
 it.each([
   [{ state: 'preparing' }, 'stream_waiting'],
   [{ state: 'funding' }, 'stream_waiting'],
