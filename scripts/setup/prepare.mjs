@@ -69,7 +69,7 @@ export async function prepare(names) {
   const asked = names.flatMap(withNeeds);
   if (asked.every(isCurrent)) return;
   await withLock(join(root, 'dist/.lock'), async () => {
-    // A new dashboard deletes the charts, which a running node may serve.
+    // A new dashboard deletes the charts. A running node may serve them, and under systemd it cannot build them again.
     const losesCharts = asked.some((step) => step === steps.dashboard) && existsSync(join(root, A_CHART));
     const wanted = [...new Set([...asked, ...(losesCharts ? withNeeds('charts') : [])])];
     // A program builds a page on its first use only if the page has no stamp, so the outdated stamps must go.
