@@ -14,12 +14,12 @@ const HELP = `Runs the tests. docs/internals/testing.md explains the tiers.
 Usage: scripts/test [options] [files or folders] [arguments for vitest]
   (nothing)           the lint and the quick tier, without a build
   <files or folders>  all tests in them, and nothing else
-  --changed [commit]  the lint, the test files that have changed since the commit (HEAD by default), and the quick tests
-                      that import a changed file
+  --changed [commit]  the lint, the test files that have changed since the commit (HEAD by default). After any
+                      change, also the tests of the docs, and the quick tests that import a changed file.
   --ci                also the types, the build and CI's tier. A test that skips itself counts as failed.
   --all               also the extra tier: all other tests, and repeats on a bitcoind, with light nodes and on a cluster mempool
-  --thorough          is --all with every case where other runs try some. Properties draw new cases, from a seed that it prints.
-  --rest              leaves the lint and the quick tier out of --ci or --all. Alone, it means --all --rest.
+  --thorough          like --all, but tests try all their cases instead of a sample, and properties use a new seed
+  --rest              like --all, but without the lint and the quick tier. With --ci, it leaves these out of --ci.
 `;
 const FLAGS = ['--ci', '--all', '--thorough', '--rest'];
 const MAX_LISTED = 50;
@@ -82,7 +82,8 @@ async function runChanged([first, ...rest]) {
   const [commit, args] = isCommit ? [first, rest] : ['HEAD', first === undefined ? [] : [first, ...rest]];
   const { edited, affected } = testsChangedSince(commit);
   const linted = lint();
-  if (edited.length + affected.length === 0) say(`No test is affected by the changes since ${commit}.`);
+  if (edited.length + affected.length === 0)
+    say(`No test is affected by the changes since ${commit}, so only the lint and the format are checked.`);
   if (edited.length > 0) await runVitest([...edited, ...args]);
   if (affected.length > 0) await runVitest([...affected, ...projectsOf(['quick']), '--passWithNoTests', ...args]);
   await linted;
