@@ -77,13 +77,14 @@ export async function addDashboard(
   });
 }
 
-/** The build starts when the page is opened, so it is usually done before the user asks for a chart. */
+/** The build starts when a browser opens the page, so it is usually done before the user asks for a chart. */
 function buildChartsOnFirstVisit(scope: FastifyInstance): void {
   let building: Promise<void> | undefined;
-  scope.addHook('onRequest', async ({ url }) => {
+  scope.addHook('onRequest', async ({ url, headers }) => {
     const isChart = url.startsWith('/charts/');
+    const isVisit = url === '/' && headers.accept?.includes('text/html') === true;
     // A failed build has printed its cause. It is not repeated, since these routes need no token.
-    if (isChart || url === '/') building ??= buildOnFirstUse('charts').catch(() => {});
+    if (isChart || isVisit) building ??= buildOnFirstUse('charts').catch(() => {});
     if (isChart) await building;
   });
 }
