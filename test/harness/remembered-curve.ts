@@ -39,5 +39,9 @@ function remembering(operation: Operation): Operation {
   };
 }
 
+// A setup file runs again for each test file. Each further wrapper would store every answer once more.
+const REMEMBERS = Symbol.for('runnel.remembers');
 const curve = libsecp256k1 as Record<(typeof COSTLY)[number], Operation> | undefined;
-if (curve !== undefined) for (const name of COSTLY) curve[name] = remembering(curve[name]);
+for (const name of COSTLY)
+  if (curve !== undefined && !(REMEMBERS in curve[name]))
+    curve[name] = Object.assign(remembering(curve[name]), { [REMEMBERS]: true });
