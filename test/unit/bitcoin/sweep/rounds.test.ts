@@ -145,6 +145,15 @@ describe('a commitment is offered', () => {
     expect(await sweeping().round([], 100, [{ bump: commitmentOf(1, members) }])).toEqual(packages);
   });
 
+  it("in the same block, if the mempool rejects the CPFP transaction for the peer's commitment", async () => {
+    const { round, world, offered } = sweeping();
+    world.error = refusal;
+    const replacement = commitmentOf(1, { displacedSat: 300n });
+    await round([], 100, [{ bump: commitmentOf(2, { ownTxid: replacement.ownTxid, isInMempool: true }), replacement }]);
+    await drained();
+    expect(offered.slice(0, 2).map(([first]) => first === replacement.commitment)).toEqual([false, true]);
+  });
+
   it.each([
     [undefined, false],
     [claimOf(2).claim, true],
