@@ -53,6 +53,17 @@ it('a failure is acknowledged at once, since it counts only then', async () => {
   expect([alice.node.payments.getPayment(paymentHash).status, bobs().htlcs.size]).toEqual(['failed', 0]);
 });
 
+it('a node that begins to close the channel signs at once', async () => {
+  const { mesh, alice, pay, bobs } = await setUp();
+  await pay(2);
+  const { htlcs } = bobs();
+  expect(htlcs.size).toBe(1);
+  const closing = mesh.close(alice, 0);
+  await mesh.runFor(1_000);
+  expect(htlcs.size).toBe(0);
+  await mesh.outcome(closing);
+});
+
 it('a node that stops signs first, so that its peer need not go to the chain', async () => {
   const { mesh, alice, pay, bobs } = await setUp();
   await pay(2);

@@ -132,6 +132,19 @@ describe('invoices', () => {
     expect(() => encodeInvoice(hints(7), sign)).toThrow(InvoiceError);
     expect(() => decodeInvoice('1'.repeat(MAX_INVOICE_LENGTH + 1))).toThrow(InvoiceError);
   });
+
+  it('are refused from the first byte beyond that length', () => {
+    const routeHints = Array.from({ length: 6 }, () => Array.from({ length: 12 }, () => hop));
+    const withDescription = (numBytes: number) =>
+      encodeInvoice(
+        { ...minimal, routeHints, paymentMetadata: new Uint8Array(300), description: 'x'.repeat(numBytes) },
+        sign,
+      );
+    // A character holds five bits.
+    const maxBytes = Math.floor(((MAX_INVOICE_LENGTH - withDescription(0).length) * 5) / 8);
+    expect(withDescription(maxBytes).length).toBeGreaterThanOrEqual(MAX_INVOICE_LENGTH - 1);
+    expect(() => withDescription(maxBytes + 1)).toThrow(`fields that fit into ${MAX_INVOICE_LENGTH} characters`);
+  });
 });
 
 describe('an invoice is not made', () => {
