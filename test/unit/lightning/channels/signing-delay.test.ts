@@ -56,11 +56,10 @@ it('a failure is acknowledged at once, since it counts only then', async () => {
 it('a node that begins to close the channel signs at once', async () => {
   const { mesh, alice, pay, bobs } = await setUp();
   await pay(2);
-  const { htlcs } = bobs();
-  expect(htlcs.size).toBe(1);
+  expect(bobs().htlcs.size).toBe(1);
   const closing = mesh.close(alice, 0);
   await mesh.runFor(1_000);
-  expect(htlcs.size).toBe(0);
+  expect(bobs().htlcs.size).toBe(0);
   await mesh.outcome(closing);
 });
 

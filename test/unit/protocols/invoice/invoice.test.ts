@@ -133,7 +133,7 @@ describe('invoices', () => {
     expect(() => decodeInvoice('1'.repeat(MAX_INVOICE_LENGTH + 1))).toThrow(InvoiceError);
   });
 
-  it('are refused from the first byte beyond that length', () => {
+  it('are refused if they are one byte too long', () => {
     const routeHints = Array.from({ length: 6 }, () => Array.from({ length: 12 }, () => hop));
     const withDescription = (numBytes: number) =>
       encodeInvoice(
