@@ -3,7 +3,8 @@
  *
  * 1. [checked] Value is conserved: the two balances add up to the capacity. As long as the funding output stays the
  *    same, our balance changes only when a fulfilled HTLC is irrevocably removed, and by that HTLC's amount.
- * 2. [checked] The two commitment numbers and the count of the peer's revocations never decrease.
+ * 2. [checked] The two commitment numbers and the count of the peer's revocations never decrease. The one exception
+ *    is a commitment of the peer that our validating signer has refused, and that was therefore never signed.
  * 3. [checked] We revoke our commitment only when we have the peer's signatures for the next commitment, and never
  *    after a force close. So `localCommitmentNumber` is the number of our oldest unrevoked commitment.
  * 4. [checked] An HTLC that we offered is reported as failed or withdrawn only after it has been removed from the
@@ -53,6 +54,7 @@ export const channelMachine = channelSetup.createMachine({
     ],
     warning: {},
     feeEstimate: { actions: 'noteEstimate' },
+    feerateRefused: { guard: online, actions: ['warnOfFeerate', 'dropConnection'] },
     addHtlc: { actions: 'refuseHtlcNotNormal' },
     removeHtlc: [{ guard: online, actions: 'removeHtlc' }, { actions: 'rememberRemoval' }],
     '*': { guard: 'isPeerMessage', actions: ['warnOfUnexpected', 'dropConnection'] },

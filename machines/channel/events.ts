@@ -75,6 +75,10 @@ export type ExternalChannelEvent =
   | { readonly type: 'setFeerate'; readonly feeratePerKw: number }
   /** Reports our own fee estimate, from which we derive the limits on the commitment feerate. */
   | { readonly type: 'feeEstimate'; readonly feeratePerKw: number }
+  /** Our validating signer has refused the HTLCs or the feerate that we have added to the peer's commitment `number`. */
+  | { readonly type: 'signatureRefused'; readonly number: number }
+  /** Takes the place of the peer's update_fee, if our validating signer would not sign at that feerate. */
+  | { readonly type: 'feerateRefused'; readonly feeratePerKw: number; readonly maxFeeratePerKw: number }
   /** The user requests quiescence (BOLT 2, "Channel Quiescence"). */
   | { readonly type: 'quiesce' }
   /** Quiescence has lasted for a minute. */

@@ -18,6 +18,8 @@ import { hasForceClosed } from './lifecycle.ts';
 export interface StateBefore {
   readonly data: ChannelData;
   readonly settledMsat: Msat;
+  /** True if the event says that the peer's latest commitment was never signed. */
+  readonly isUnsigned?: boolean;
 }
 
 interface StateAfter {
@@ -31,7 +33,7 @@ export function brokenInvariant(
   after: StateAfter,
   effects: readonly { readonly effect: ChannelEffect }[],
 ): string | undefined {
-  const broken = valueViolation(before, after) ?? numberViolation(before.data, after.data);
+  const broken = valueViolation(before, after) ?? numberViolation(signedOf(before), after.data);
   if (broken !== undefined) return broken;
   for (const { effect } of effects) {
     // Check that any HTLC reported as failed has been removed from the HTLC table. We skip HTLCs that timed out on
@@ -72,6 +74,9 @@ function valueViolation(before: StateBefore, { data, htlcs }: StateAfter): strin
     ? undefined
     : `our balance changed by ${changeMsat} msat, but the settled HTLCs amount to ${settledMsat} msat`;
 }
+
+const signedOf = ({ data, isUnsigned }: StateBefore): ChannelData =>
+  isUnsigned === true ? { ...data, remoteCommitmentNumber: data.remoteRevocations } : data;
 
 const RISING = ['localCommitmentNumber', 'remoteCommitmentNumber', 'remoteRevocations'] as const;
 

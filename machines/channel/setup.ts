@@ -31,6 +31,7 @@ import { spliceGuards } from './splice/rules.ts';
 import { signingActions, signingGuards } from './splice/signing.ts';
 import { spliceActions } from './splice/steps.ts';
 import { updateGuards } from './updates/rules.ts';
+import { signerRefusalActions, signerRefusalGuards } from './updates/signer-refusals.ts';
 import { updateActions } from './updates/steps.ts';
 
 export interface ChannelInput {
@@ -57,6 +58,7 @@ export const channelSetup = setup({
     ...confirmingGuards,
     ...announcementGuards,
     ...updateGuards,
+    ...signerRefusalGuards,
     ...commitmentGuards,
     ...quiescenceGuards,
     ...cooperativeCloseGuards,
@@ -102,6 +104,7 @@ export const channelSetup = setup({
     ...dualFundingActions,
     ...announcementActions,
     ...updateActions,
+    ...signerRefusalActions,
     ...commitmentActions,
     ...quiescenceActions,
     ...cooperativeCloseActions,

@@ -177,6 +177,11 @@ export class HtlcTable implements HtlcRows {
     return undone;
   }
 
+  /** Undoes `commitSent` for the HTLCs that we offer, because our validating signer has not signed the commitment. */
+  unsignOffers(): void {
+    for (const slot of this.#byState.get('SENT_ADD_COMMIT') ?? []) this.#send(slot, { type: 'signatureRefused' });
+  }
+
   /**
    * Drops the HTLCs whose removal is irrevocable, and frees their actors for reuse. Returns the dropped HTLCs, grouped
    * by state and sorted by id within each state.

@@ -41,6 +41,7 @@ export type HtlcEvent =
   | { type: 'receive'; details: HtlcDetails }
   | { type: 'remove'; removal: HtlcRemoval }
   | { type: 'disconnected' }
+  | { type: 'signatureRefused' }
   | { type: 'release' };
 
 /**
@@ -99,7 +100,7 @@ export const htlcMachine = setup({
         'This node signed a commitment of the peer with the HTLC. The peer has to revoke the one without it. ' +
         '(BOLT 2, "Committing Updates So Far: commitment_signed")',
       tags: ['inRemote'],
-      on: { revocationReceived: 'RCVD_ADD_REVOCATION' },
+      on: { revocationReceived: 'RCVD_ADD_REVOCATION', signatureRefused: 'SENT_ADD_HTLC' },
     },
     RCVD_ADD_REVOCATION: {
       description:

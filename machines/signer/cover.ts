@@ -24,6 +24,8 @@ export interface CoverTerms {
 export interface Forward {
   readonly incomingChannel: number;
   readonly incoming: HtlcRow | undefined;
+  /** True if the incoming HTLC repays another outgoing HTLC already. */
+  readonly isTaken: boolean;
   readonly outgoingChannel: number;
   readonly outgoing: Pick<HtlcDetails, 'amountMsat' | 'paymentHash' | 'cltvExpiry'>;
 }
@@ -31,7 +33,8 @@ export interface Forward {
 type Condition = (forward: Forward & { readonly incoming: HtlcRow }, terms: CoverTerms) => string | false;
 
 /** Without these conditions, the two HTLCs are not a forward at all. Each returns what is wrong, or false. */
-const PAIRING = {
+export const PAIRING = {
+  cover_once: ({ isTaken }) => isTaken && 'the incoming HTLC covers another HTLC already',
   // BOLT 2, "Forwarding HTLCs": the incoming HTLC must be irrevocably committed.
   cover_committed: ({ incoming }) =>
     incoming.state !== 'RCVD_ADD_ACK_REVOCATION' && 'the incoming HTLC is not irrevocably committed, or is resolved',
@@ -42,7 +45,7 @@ const PAIRING = {
 } satisfies Record<string, Condition>;
 
 /** With these conditions too, the signer can enforce the forward on chain. */
-const ENFORCING = {
+export const ENFORCING = {
   cover_confirmed: ({ incomingChannel, outgoingChannel }, { isReady }) =>
     !(isReady(incomingChannel) && isReady(outgoingChannel)) && 'the signer does not rely on both channels yet',
   cover_size: ({ outgoing }, { minCoverMsat }) =>
@@ -70,17 +73,13 @@ export const TOO_MUCH_IN_FLIGHT: CoverFault = {
 };
 
 /** Returns why the forward is not covered, or undefined if it is. Whether the wallet can pay the fees is not checked. */
-export function coverFault(
-  forward: Forward,
-  terms: CoverTerms,
-  applies: (rule: CoverRule) => boolean = () => true,
-): CoverFault | undefined {
+export function coverFault(forward: Forward, terms: CoverTerms): CoverFault | undefined {
   const { incoming } = forward;
   if (incoming === undefined) return { reason: 'no incoming HTLC covers it', isPaired: false };
   for (const conditions of [PAIRING, ENFORCING]) {
-    for (const [rule, condition] of Object.entries<Condition>(conditions)) {
+    for (const condition of Object.values<Condition>(conditions)) {
       const reason = condition({ ...forward, incoming }, terms);
-      if (reason !== false && applies(rule as CoverRule)) return { reason, isPaired: conditions === ENFORCING };
+      if (reason !== false) return { reason, isPaired: conditions === ENFORCING };
     }
   }
   return undefined;

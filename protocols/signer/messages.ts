@@ -27,6 +27,7 @@ import {
 export const MAX_MESSAGE_BYTES = 2 ** 20;
 export const MAX_REQUESTS = 256;
 export const MAX_POINTS = 64;
+export const MAX_LOG_ENTRIES = 1_000;
 
 type ValueOf<C> = C extends Codec<infer T> ? T : never;
 
@@ -140,6 +141,9 @@ const updates = struct({
 
 const variant = oneOf(['closerOutputOnly', 'closeeOutputOnly', 'closerAndCloseeOutputs']);
 
+/** The owner allows this much above the spending limit, for a payment hash or for an output script. */
+const approval = struct({ kind: oneOf(['payment', 'withdrawal']), subject: u16Bytes, amountMsat: msat });
+
 /** The comment on each request ends with what the signer returns for it. */
 export const request = tagged({
   /** The encoded `standings`. */
@@ -199,6 +203,16 @@ export const request = tagged({
   }),
   /** Only for the owner. A report in JSON. */
   report: struct({}),
+  /** Only for the owner. Nothing. */
+  lockOut: struct({}),
+  /** Only for the owner. Nothing. */
+  approve: approval,
+  /** Only for the owner. The latest entries of the signer's log that have a lower id than `beforeId`, in JSON. */
+  log: struct({
+    kind: optional(text),
+    beforeId: optional(u64),
+    limit: checked(u16, (count) => atMost(MAX_LOG_ENTRIES, 'entries', count)),
+  }),
 });
 
 /** A node sends one batch at a time. An empty batch asks for the signer's status. */
@@ -226,6 +240,12 @@ const status = struct({
   feeLimitMsat: msat,
   remainingFeeMsat: msat,
   remainingChannels: u32,
+  /** The most HTLCs that a new channel may allow in each direction. */
+  maxHtlcs: u16,
+  /** The highest feerate to which a commitment may be raised. */
+  maxFeeratePerKw: u32,
+  /** The feerate at which the signer computes its fee reserve. */
+  reserveFeeratePerKw: u32,
   /** The next two fields are `CoverTerms`. */
   minCoverMsat: msat,
   unreadyChannels: u16Array(u32),
@@ -237,6 +257,8 @@ export const reply = struct({
   answers: optional(u16Array(answer)),
   remainingMsat: msat,
   remainingCoverMsat: msat,
+  /** What is left of each approval. */
+  approvals: u16Array(approval),
   status: optional(status),
 });
 
@@ -256,6 +278,7 @@ export type Request = ValueOf<typeof request>;
 export type RequestOf<Type extends Request['type']> = Extract<Request, { readonly type: Type }>;
 export type Updates = ValueOf<typeof updates>;
 export type ChannelTerms = ValueOf<typeof channelTerms>;
+export type Approval = ValueOf<typeof approval>;
 export type Answer = ValueOf<typeof answer>;
 export type Status = ValueOf<typeof status>;
 export type Reply = ValueOf<typeof reply>;

@@ -1,4 +1,5 @@
 /** Lists the parts of a node, which `src/node` makes and the API's answers use. */
+import type { Transaction } from 'bitcoinjs-lib';
 import type { Msat, NodeId } from '../../protocols/units.ts';
 import type { Chain } from '../bitcoin/chain/chain.ts';
 import type { Sweeper } from '../bitcoin/sweep/sweeper.ts';
@@ -93,9 +94,17 @@ export interface RemoteSigner
   start(recovery: Recovery): Promise<Recovery>;
   stop(): void;
   /** Returns why the signer would not sign a payment of this amount now, if there is a reason. */
-  refusePayment(amountMsat: Msat): { readonly code: string; readonly reason: string } | undefined;
-  /** Returns why the node cannot create this many channels now, in words that a peer may read. */
-  refuseChannels(count: number): string | undefined;
+  refusePayment(payment: {
+    readonly amountMsat: Msat;
+    readonly paymentHash: Uint8Array;
+  }): { readonly code: string; readonly reason: string } | undefined;
+  /** Returns why the signer would not sign this new transaction of the wallet, if the node knows a reason. */
+  refuseWithdrawal(transaction: Transaction): { readonly code: string; readonly reason: string } | undefined;
+  /**
+   * Returns why the node cannot create this many channels now, in words that a peer may read. The feerate is that of a
+   * peer's `open_channel`.
+   */
+  refuseChannels(count: number, feeratePerKw?: number): string | undefined;
   /** Makes the methods refuse what the signer cannot validate. */
   limit<Api extends NodeApi>(api: Api): Api;
   info(): SignerInfo;

@@ -81,7 +81,8 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const isJit: Slots['jit']['expects'] = (peer, message) =>
     !options.signer.isRemote && slots.jit.expects(peer, message);
   const isOwnLsp: Slots['jit']['isOwnLsp'] = (peer) => slots.jit.isOwnLsp(peer);
-  const refuseChannels = (count: number): string | undefined => parts.remoteSigner?.refuseChannels(count);
+  const refuseChannels = (count: number, feeratePerKw?: number): string | undefined =>
+    parts.remoteSigner?.refuseChannels(count, feeratePerKw);
   const network = createNetwork(options, {
     nodeId,
     isJit,
@@ -99,7 +100,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const payments = createPayments(options, {
     slots,
     orders: (): Orders => parts.orders,
-    refusePayment: (amountMsat) => parts.remoteSigner?.refusePayment(amountMsat),
+    refusePayment: (payment) => parts.remoteSigner?.refusePayment(payment),
     risk,
     nodeId,
     dispatcher,

@@ -2,6 +2,9 @@ import { and, not, or, stateIn } from 'xstate';
 import { answerViolation, isSigningSplice, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
+const isRefused = and(['takesUpdates', 'isLatestRefused']);
+const withdraw = ['unsignOffers', 'rollBackUnsigned', 'dropConnection'] as const;
+
 export const remoteCommitment = channelSetup.createStateConfig({
   description:
     'Who has to act next on the commitment of the peer? (BOLT 2, "Committing Updates So Far: commitment_signed")',
@@ -25,7 +28,13 @@ export const remoteCommitment = channelSetup.createStateConfig({
         'This node signed a new commitment. The peer has to revoke its old one before this node may sign another. ' +
         '(BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack")',
       initial: 'signedLast',
-      on: { revoke_and_ack: [refuse, { target: 'signed', actions: 'receiveRevocation' }] },
+      on: {
+        revoke_and_ack: [refuse, { target: 'signed', actions: 'receiveRevocation' }],
+        signatureRefused: [
+          { guard: and([isRefused, 'hasOnlyOffers']), target: 'signed', actions: ['cancelCommitment', ...withdraw] },
+          { guard: isRefused, actions: withdraw },
+        ],
+      },
       states: {
         signedLast: {
           description:

@@ -37,6 +37,12 @@ export function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_ch
   };
 }
 
+/** Like `sideOf`, with our own limit on the HTLCs that we offer. BOLT 2 lets us offer fewer than the peer accepts. */
+function peerSideOf(message: Parameters<typeof sideOf>[0], { policy }: ChannelContext['environment']): SideParameters {
+  const { maxOfferedHtlcs = Infinity } = policy;
+  return { ...sideOf(message), maxAcceptedHtlcs: Math.min(message.maxAcceptedHtlcs, maxOfferedHtlcs) };
+}
+
 /** Sends open_channel as the opener (BOLT 2, "The open_channel Message"). */
 function sendOpenChannel({ data, environment }: ChannelContext, { pushMsat }: OpenCommand): Step {
   return {
@@ -69,7 +75,7 @@ function acceptChannel({ data, environment }: ChannelContext, message: MessageOf
   return {
     data: {
       announce: wantsAnnouncement(message),
-      remote: sideOf(message),
+      remote: peerSideOf(message, environment),
       remoteCurrentPoint: message.firstPerCommitmentPoint,
       toLocalMsat: message.pushMsat,
       toRemoteMsat: toMsat(message.fundingSatoshis) - message.pushMsat,
@@ -92,8 +98,8 @@ function acceptChannel({ data, environment }: ChannelContext, message: MessageOf
 }
 
 /** Handles accept_channel by asking the wallet to build the funding transaction, without broadcasting it yet. */
-function requestFunding({ data }: ChannelContext, message: MessageOf<'accept_channel'>): Step {
-  const remote = sideOf(message);
+function requestFunding({ data, environment }: ChannelContext, message: MessageOf<'accept_channel'>): Step {
+  const remote = peerSideOf(message, environment);
   return {
     data: { remote, minimumDepth: message.minimumDepth, remoteCurrentPoint: message.firstPerCommitmentPoint },
     effects: [

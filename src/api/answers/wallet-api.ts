@@ -1,3 +1,4 @@
+import { RunnelError } from '../../../protocols/errors.ts';
 import { outpointText, parseOutpoint } from '../../bitcoin/wallet/records.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction } from '../../bitcoin/wallet/wallet.ts';
@@ -34,6 +35,11 @@ export function walletApi(
 
   const send = (built: FundedTransaction, sendsAll: boolean, label: string | undefined) => {
     node.wallet.recordWithdrawal(built, sendsAll);
+    const refusal = node.remoteSigner?.refuseWithdrawal(built.transaction);
+    if (refusal !== undefined) {
+      node.wallet.abandonTransaction(built.txid);
+      throw new RunnelError(refusal.code, refusal.reason);
+    }
     if (label !== undefined) node.wallet.history.setLabel(built.txid, label);
     return broadcastBooked(node, built.transaction, () => node.wallet.abandonTransaction(built.txid));
   };

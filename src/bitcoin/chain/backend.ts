@@ -108,7 +108,7 @@ export async function checkBackend(
 export function persistentChain(
   chain: Chain,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
-): Pick<Chain, 'tip' | 'blockAt'> {
+): Pick<Chain, 'tip' | 'blockAt' | 'blockTime'> {
   const persistently = async <T>(call: () => Promise<T>): Promise<T> => {
     for (;;) {
       try {
@@ -122,7 +122,11 @@ export function persistentChain(
       }
     }
   };
-  return { tip: () => persistently(() => chain.tip()), blockAt: (height) => persistently(() => chain.blockAt(height)) };
+  return {
+    tip: () => persistently(() => chain.tip()),
+    blockAt: (height) => persistently(() => chain.blockAt(height)),
+    blockTime: (height) => persistently(() => chain.blockTime(height)),
+  };
 }
 
 /** Returns true if an error may be transient: the backend is unreachable, or a proxy has responded in its place. */

@@ -29,7 +29,7 @@ export const FEERATE_MULTIPLE = 2;
  * `CPFP_WEIGHT` is the weight of a CPFP transaction. `UTXO_AND_CHANGE_WEIGHT` is the weight of the wallet input and
  * change output that we add to an HTLC transaction to pay its fee.
  */
-const CPFP_WEIGHT = 720;
+export const CPFP_WEIGHT = 720;
 const UTXO_AND_CHANGE_WEIGHT = 396;
 /** The maximum weight of a version 3 (TRUC) transaction that has an unconfirmed parent (BIP 431, rule 5). */
 export const MAX_TRUC_CHILD_WEIGHT = 4_000;

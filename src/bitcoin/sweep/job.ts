@@ -2,7 +2,7 @@ import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { claimTransactionWeight, pairedOutputs } from '../../../machines/onchain/claim-transaction.ts';
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import { paddingBudgetSat, paddingSat } from './enforcement.ts';
 import {
@@ -97,13 +97,16 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
     claims,
     parent: undefined,
     deadline: earliest(claims.map(({ claim }) => claim.deadline)),
-    budgetSat: claimsBudgetSat(all),
+    budgetSat: limited(claimsBudgetSat(all), claims),
     urgencyBudgetSat: claimsBudgetSat(all, isPenalty),
     paddingBudgetSat: 0n,
     isFunded: claims.some(({ claim }) => isFundedByWallet(claim)),
   };
   return all.every(holdsUpClose) ? withMinBudget(job) : job;
 }
+
+const limited = (budget: Sat, claims: readonly ChannelClaim[]): Sat =>
+  minOf(budget, sumOf(claims.map(({ maxFeeSat = budget }) => maxFeeSat)));
 
 /** Returns a smaller sweep job that contains only the more valuable half of `claims`. */
 export function largerHalf({ claims }: Job): Job {
@@ -149,7 +152,11 @@ export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height
     isFunded: true,
   };
   if (splice?.hasPeerPart) return job;
-  return withSubsidy(withPadding(job, parent, estimateFor(estimates, blocksLeft({ height, deadline }))), parent);
+  const raised = withSubsidy(
+    withPadding(job, parent, estimateFor(estimates, blocksLeft({ height, deadline }))),
+    parent,
+  );
+  return { ...raised, budgetSat: limited(raised.budgetSat, [anchor]) };
 }
 
 function withSubsidy(job: Job, parent: CommitmentBump): Job {

@@ -15,11 +15,11 @@ export interface Round extends Moment {
 export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeEstimates): Round {
   const parents = new Map<string, CommitmentBump>();
   const all = new Map<string, ChannelClaim>();
-  for (const { channelIndex, bump } of bumps) {
+  for (const { channelIndex, bump, maxFeeSat } of bumps) {
     if (bump.anchor === undefined) continue;
     const key = outpointKey(bump.anchor.outpoint);
     parents.set(key, bump);
-    all.set(key, { channelIndex, claim: { ...bump.anchor, deadline: bump.deadline } });
+    all.set(key, { channelIndex, claim: { ...bump.anchor, deadline: bump.deadline }, maxFeeSat });
   }
   for (const each of claims) {
     const key = outpointKey(each.claim.outpoint);

@@ -90,7 +90,7 @@ export class StrategyChooser {
     this.#trials = new Map(request.bumps.map(({ channelIndex }) => [channelIndex, this.#trial(channelIndex, height)]));
     const bumps = request.bumps.map((each) => {
       const bump = this.#replacement(each, height, estimates, asked) ?? ownTurn(each, asked);
-      return bump === undefined ? each : { channelIndex: each.channelIndex, bump };
+      return bump === undefined ? each : { channelIndex: each.channelIndex, bump, maxFeeSat: each.maxFeeSat };
     });
     return { ...request, bumps };
   }

@@ -18,6 +18,8 @@ export interface ChannelClaim {
    * invalidate the whole batch.
    */
   readonly isApart?: boolean;
+  /** A further limit on the claim's fee budget. A batch is limited only if all its claims are. */
+  readonly maxFeeSat?: Sat | undefined;
 }
 
 export interface ChannelBump {
@@ -34,6 +36,8 @@ export interface ChannelBump {
    * evicts those transactions.
    */
   readonly replacement?: CommitmentBump;
+  /** A further limit on the fee budget of the CPFP transaction. */
+  readonly maxFeeSat?: Sat | undefined;
 }
 
 /**

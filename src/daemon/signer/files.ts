@@ -11,8 +11,10 @@ import type { Pairing } from '../../features/signer/pairing.ts';
 import { PAIRING_FILE } from '../data-files.ts';
 
 export const SIGNER_DATABASE_FILE = 'signer.db';
-/** A running signer writes this file anew, for `runnel signer status` and `runnel signer close`. */
+/** A running signer writes this file anew, for the owner's commands. */
 export const OWNER_FILE = 'owner.json';
+/** `runnel signer lockout` writes this file first, so that a signer which is down never serves the node again. */
+export const LOCKOUT_FILE = 'locked-out';
 
 /** RUNNEL_DIR names a node's folder, so it does not count here. */
 export const signerFolder = (named: string | undefined): string => userPath(named ?? join(homedir(), '.runnel-signer'));

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { StaticChannel } from '../../../machines/channel/connection/recovering.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { BACKUP_FILE } from '../../adapters/files/backup-file.ts';
@@ -39,12 +40,16 @@ export function expectNoSigner(folder: string, wordsFile: string | undefined): v
     throw new RunnelError('seed_exists', `${used} exists, and is never overwritten: name another file or folder`);
 }
 
-/** Writes all files of a signer's data folder, or none. Returns the node's id. */
-export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, restored }: NewSigner): Uint8Array {
+/** Writes all files of a signer's data folder, or none. Returns the node's id, and the channels of a backup. */
+export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, restored }: NewSigner): {
+  readonly nodeId: Uint8Array;
+  readonly channels: readonly StaticChannel[];
+} {
   const { network, descriptor } = settings;
   const seed = seedFromMnemonic(mnemonic);
   const { node, backup: cipher } = createSigner(seed, network);
-  if (restored?.backup !== undefined) decodeBackup(restored.backup, { network, nodeId: node.nodeId, cipher });
+  const owner = { network, nodeId: node.nodeId, cipher };
+  const channels = restored?.backup === undefined ? [] : decodeBackup(restored.backup, owner).channels;
   expectNoSigner(folder, wordsFile);
   const lock = lockDataFolder(folder);
   try {
@@ -61,7 +66,7 @@ export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, 
     } finally {
       database.close();
     }
-    return node.nodeId;
+    return { nodeId: node.nodeId, channels };
   } catch (error) {
     for (const path of FILES.map((name) => join(folder, name)).concat(wordsFile ?? [])) rmSync(path, { force: true });
     throw error;

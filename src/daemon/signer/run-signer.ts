@@ -25,8 +25,8 @@ import { pairingOf, staticKeyOf } from '../../features/signer/pairing.ts';
 import { serveSigner } from '../../features/signer/server.ts';
 import { ValidatingSigner } from '../../features/signer/validating-signer.ts';
 import { connectChain } from '../chain-connection.ts';
-import { OWNER_FILE, SIGNER_DATABASE_FILE, writeOwnerAccess, writePairing } from './files.ts';
-import type { SignerSettings } from './settings.ts';
+import { LOCKOUT_FILE, OWNER_FILE, SIGNER_DATABASE_FILE, writeOwnerAccess, writePairing } from './files.ts';
+import { policyOf, type SignerSettings } from './settings.ts';
 
 export interface SignerRun {
   readonly folder: string;
@@ -62,7 +62,7 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
       chain: connection.chain,
       chainName: network,
       chainHash: bytesOf(CHAIN_HASHES[network]),
-      policy: settings,
+      policy: policyOf(settings),
       descriptor,
       clock,
       logger,
@@ -78,6 +78,7 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
     const serve = async (): Promise<void> => {
       await connection.ready(signal, () => {});
       await signer.start();
+      if (existsSync(join(folder, LOCKOUT_FILE))) await signer.answer([{ type: 'lockOut' }], true);
       const [key, secretKey] = [
         staticKeyOf(keyTree(seed, network === 'main').signerKey()),
         new Uint8Array(randomBytes(32)),

@@ -9,7 +9,7 @@ import { readTextFile } from '../../adapters/files/read-file.ts';
 import { amount, file, hostPort, integer } from '../../api/setting-values.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import { camelCase, readSetting } from '../../common/input/field-values.ts';
-import { defaultSignerPolicy as usual } from '../../features/signer/rules.ts';
+import { defaultSignerPolicy as usual, type SignerPolicy } from '../../features/signer/rules.ts';
 import { ConfigError } from '../config/error.ts';
 import { parseToml, tomlFault } from '../config/toml.ts';
 import { inUsualForm, networks, SIGNER_PORT, usualRpcPort, withPort } from '../config/written-forms.ts';
@@ -26,13 +26,18 @@ const shape = {
   dailyFeeLimitSat: sat
     .default(usual.dailyFeeLimitSat)
     .describe("The most that the wallet's transactions and cooperative closes may pay in fees in 24 hours"),
-  dailyChannels: integer(0, 100_000).default(usual.dailyChannels).describe('The most new channels in 24 hours'),
+  dailyChannels: integer(0, 100_000)
+    .default(usual.dailyChannels)
+    .describe('The most channels that the node may open in 24 hours, and that its peers may open'),
   maxForwardsSat: sat
     .default(usual.maxForwardsSat)
     .describe('The most that forwards may have in flight without counting as payments'),
   maxCommitmentFeeSat: sat
     .default(usual.maxCommitmentFeeSat)
     .describe('The most that one commitment may leave to miners, as its fee and as dust HTLCs'),
+  maxHtlcs: integer(1, 483)
+    .default(usual.maxHtlcs)
+    .describe('The most HTLCs that a new channel allows in each direction; each makes a force close more expensive'),
   minToSelfDelay: integer(6, 2_016)
     .default(usual.minToSelfDelay)
     .describe('The fewest blocks that the signer must have to punish a breach'),
@@ -53,6 +58,10 @@ const shape = {
 const schema = z.object(shape);
 
 export type SignerSettings = z.output<typeof schema> & { readonly rpcUrl: string };
+
+/** The other settings include the password of bitcoind, and so must stay out of the signer's report. */
+export const policyOf = (settings: SignerSettings): SignerPolicy =>
+  Object.fromEntries(Object.entries(settings).filter(([key]) => key in usual)) as unknown as SignerPolicy;
 
 const nameOf = (key: string): string => key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 

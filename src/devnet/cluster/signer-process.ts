@@ -25,6 +25,7 @@ const POLICY = {
   daily_fee_limit_sat: 1_000_000,
   daily_channels: 100,
   max_forwards_sat: 100_000_000,
+  max_htlcs: 483,
 };
 /** Nobody has the keys of this wallet, or of the thief's address. */
 const DESCRIPTOR =

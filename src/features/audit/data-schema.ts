@@ -89,6 +89,7 @@ export const policy = object<ChannelPolicy>({
   maxHtlcValueInFlightPpm: amount,
   reservePpm: amount,
   maxAcceptedHtlcs: count,
+  maxOfferedHtlcs: count.optional(),
   toSelfDelay: count,
   minimumDepth: count,
   maxDustLimitSatoshis: amount,

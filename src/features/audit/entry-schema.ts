@@ -94,6 +94,8 @@ const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {
   spliceFound: event('spliceFound', { ...foundSpliceFields, depth: count }),
   outputRuledOut: event('outputRuledOut', { txid: bytes(32), outputIndex: count }),
   outdated: event('outdated', { isBySigner: z.literal(true).optional() }),
+  signatureRefused: event('signatureRefused', { number: count }),
+  feerateRefused: event('feerateRefused', { feeratePerKw: count, maxFeeratePerKw: count }),
   forceClose: event('forceClose', {}),
   turnEnded: event('turnEnded', {}),
 };

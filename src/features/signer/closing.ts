@@ -12,8 +12,10 @@ import {
 } from '../../../machines/commitment/closing-transaction.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { RequestOf } from '../../../protocols/signer/messages.ts';
-import { maxOf, toMsat, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { minOf, toMsat, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { coldScriptOf } from '../../lightning/chain/cold-payouts.ts';
+import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { signedAgain } from './commitments.ts';
 import { NOTHING, type SignerContext } from './context.ts';
@@ -28,19 +30,26 @@ export function close(context: SignerContext, request: RequestOf<'close'>): Uint
   const channel = driver.open(request.channelIndex);
   rules.check('close_settled', channel.htlcs.size === 0, () => 'the channel still has HTLCs');
   const { built, effect } = closingsOf(channel, request);
+  const isOwners = wallet.cold.owns(request.localScript);
   rules.check(
     'close_destination',
-    built.every((each) => paidSat(each) === 0n) || wallet.cold.owns(request.localScript),
+    built.every((each) => paidSat(each) === 0n) || isOwners,
     () => "our output does not pay to an address of the signer's descriptor",
   );
   const record = store.channel(channel.index);
   if (record === undefined) throw new Refusal('channel_unknown', 'the signer has no such channel');
-  const balanceSat = toSatFloor(channel.data.toLocalMsat);
-  const closeFeeSat = built.map((each) => balanceSat - paidSat(each)).reduce(maxOf, record.closeFeeSat);
-  ledger.expectRoom('fees', toMsat(closeFeeSat - record.closeFeeSat), 'the cooperative close');
-  if (rules.applies('close_final')) shutDown(context, channel);
-  store.charge('fees', toMsat(closeFeeSat - record.closeFeeSat));
-  store.putChannel(channel.index, { ...record, closeFeeSat });
+  const { toLocalMsat } = channel.data;
+  const beforeMsat = minOf(toLocalMsat, toMsat(record.payoutSat ?? channel.data.fundingSatoshis));
+  const payoutSat = built.map(paidSat).reduce(minOf, toSatFloor(beforeMsat));
+  const feeMsat = beforeMsat - toMsat(payoutSat);
+  ledger.expectRoom('fees', feeMsat, 'the cooperative close');
+  shutDown(context, channel);
+  ledger.charge('fees', feeMsat);
+  store.updateChannel(channel.index, { payoutSat: isOwners ? payoutSat : 0n });
+  if (payoutSat !== record.payoutSat) {
+    const text = `signed a cooperative close, which costs ${formatSat(toSatFloor(toLocalMsat) - payoutSat)} of our balance`;
+    store.log.add('close', text, { channel: nameOf(channel), amountMsat: toMsat(payoutSat) });
+  }
   const [first] = built;
   if (request.remoteSignature === undefined || first === undefined) return signedAgain(channel, effect);
   const signature = channel.keys.channel.signMutualClose(closingSighash(first));

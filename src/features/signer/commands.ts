@@ -3,6 +3,7 @@ import { Argument, Option } from 'commander';
 import { commands } from '../../cli/command.ts';
 import { UsageError } from '../../cli/exit.ts';
 import type { LocalVerb } from '../../cli/local/local-verbs.ts';
+import { LOG_KINDS } from './log.ts';
 
 const FOLDER = "The signer's data folder is ~/.runnel-signer, unless you pass --datadir.";
 
@@ -50,26 +51,74 @@ const run: LocalVerb = {
 
 const status: LocalVerb = {
   words: 'signer status',
-  summary: "Show the signer's own view: its limits, wallet, channels and alarms",
+  summary: "Show the signer's own view: its limits, wallet, channels and alarms, and what a thief can cost",
   description: `${FOLDER} Nothing in the answer comes from the node, so take deposit addresses from here.`,
   example: 'runnel signer status',
   args: [],
   options: [],
-  run: async (call) => (await import('./commands/owner.ts')).showStatus(call),
+  run: async (call) => (await import('./commands/status.ts')).showStatus(call),
 };
 
 const close: LocalVerb = {
   words: 'signer close',
   summary: 'Force close channels from the signer, without the node',
-  description: `${FOLDER} Use this if the node is lost or compromised. The funds go to the signer's descriptor.`,
+  description: `${FOLDER} Use this if the node is lost. The funds go to the signer's descriptor. Against a thief, use \`runnel signer lockout\`.`,
   example: 'runnel signer close all',
   args: [new Argument('<channel>', 'Channel id, its first digits, or short channel id; or the word all')],
   options: [],
-  run: async (call) => (await import('./commands/owner.ts')).forceClose(call),
+  run: async (call) => (await import('./commands/closing.ts')).forceClose(call),
+};
+
+const lockout: LocalVerb = {
+  words: 'signer lockout',
+  summary: 'Lock the node out for good, close all channels, and move all funds to your descriptor',
+  description: `${FOLDER} Use this if you suspect a thief on the node. It cannot be undone. A signer that is down begins at its next start.`,
+  example: 'runnel signer lockout',
+  args: [],
+  options: [],
+  run: async (call) => (await import('./commands/closing.ts')).lockOut(call),
+};
+
+const approve: LocalVerb = {
+  words: 'signer approve',
+  summary: 'Allow one payment or withdrawal above the spending limit',
+  description:
+    `${FOLDER} The node can use the approval once, within 24 hours. Take the invoice or address from the payee, and ` +
+    'not from the node. An amount of 0 withdraws the approval.',
+  example: 'runnel signer approve tb1q… 500000',
+  args: [
+    new Argument('<payee>', 'Invoice to pay, or Bitcoin address to withdraw to'),
+    new Argument('[amount]', 'Amount in sat (default: that of the invoice)'),
+  ],
+  options: [
+    new Option('--max-fee <amount>', 'Routing fees to allow on top (default: 1 % of the amount, at least 5 sat)'),
+  ],
+  run: async (call) => (await import('./commands/approve.ts')).approve(call),
+};
+
+const log: LocalVerb = {
+  words: 'signer log',
+  summary: 'List what the signer has signed and refused',
+  description: `${FOLDER} The signer keeps the latest 100,000 entries of each kind. The node cannot change them.`,
+  example: 'runnel signer log --kind refusal',
+  args: [],
+  options: [
+    new Option('--kind <kind>', 'List only one kind of entry').choices(LOG_KINDS),
+    new Option('--limit <count>', 'Number of entries, or the word all (default: the latest 30)'),
+  ],
+  run: async (call) => (await import('./commands/log.ts')).showLog(call),
 };
 
 export const signer = commands({
   topic: { word: 'signers', title: 'Validating signer' },
   groups: { signer: "Keep the node's keys in a validating signer" },
-  entries: { 'signer init': init, 'signer run': run, 'signer status': status, 'signer close': close },
+  entries: {
+    'signer init': init,
+    'signer run': run,
+    'signer status': status,
+    'signer log': log,
+    'signer approve': approve,
+    'signer close': close,
+    'signer lockout': lockout,
+  },
 });

@@ -44,8 +44,10 @@ export function sign(context: SignerContext, { channelIndex, number, updates }: 
     expectSound(context, channel, 'remote');
     rules.check('fee_funds', !wasBacked || ledger.isBacked(), () => PADDED);
     const record = ledger.plan(channel, updates.adds);
+    const noteFeerate = expectNextFeerate(context, channel, 'remote');
     const message = messageOf(driver.tell(channel, { type: 'turnEnded' }), 'sendSigned', 'there is no update to sign');
     record();
+    noteFeerate();
     return message;
   });
 }
@@ -64,8 +66,11 @@ export function revoke(context: SignerContext, request: RequestOf<'revoke'>): Ui
   return undoing(context, channel, () => {
     applyTheirs(context, channel, updates);
     expectSound(context, channel, 'local');
+    const noteFeerate = expectNextFeerate(context, channel, 'local');
     const effects = driver.hear(channel, { type: 'commitment_signed', signature, htlcSignatures });
-    return messageOf(effects, 'sendRevocation', 'the channel accepts no new commitment');
+    const message = messageOf(effects, 'sendRevocation', 'the channel accepts no new commitment');
+    noteFeerate();
+    return message;
   });
 }
 
@@ -93,8 +98,8 @@ export function preimage({ channels, store }: SignerContext, request: RequestOf<
  * The statechart then claims them on chain. Any earlier fulfillment would put an update into our next signature that
  * the node has not sent to the peer.
  */
-export function claimIncoming({ store, channels, driver, rules, height }: SignerContext, isNewBlock: boolean): void {
-  for (const { channelIndex, id, paymentPreimage } of rules.applies('claim_incoming') ? store.preimages() : []) {
+export function claimIncoming({ store, channels, driver, height }: SignerContext, isNewBlock: boolean): void {
+  for (const { channelIndex, id, paymentPreimage } of store.preimages()) {
     const channel = channels.get(channelIndex);
     const htlc = channel?.htlcs.get('received', id);
     if (channel === undefined || htlc?.state !== 'RCVD_ADD_ACK_REVOCATION') continue;
@@ -104,6 +109,29 @@ export function claimIncoming({ store, channels, driver, rules, height }: Signer
     driver.order(channel, { type: 'removeHtlc', id, removal: { kind: 'fulfilled', paymentPreimage } });
     if (isDue) driver.order(channel, { type: 'blockConnected', height: height(), transactions: [] });
   }
+}
+
+export function expectFeerate({ rules }: SignerContext, feeratePerKw: number, maxPerKw: number): void {
+  rules.check(
+    'commitment_feerate',
+    feeratePerKw <= maxPerKw,
+    () => `the commitment would pay ${feeratePerKw} sat/kw, and the signer's fee estimate allows ${maxPerKw}`,
+  );
+}
+
+/**
+ * Checks the feerate of the next commitment of `side`. A feerate that the channel has had stays allowed, since the peer
+ * can broadcast that commitment anyway. Returns a function to call once the commitment is accepted.
+ */
+function expectNextFeerate(context: SignerContext, channel: LiveChannel, side: Side): () => void {
+  const { store, feerates } = context;
+  const feeratePerKw = feerateOf(channel.data, side, 'next');
+  const acceptedPerKw = feerateOf(channel.data, side === 'local' ? 'remote' : 'local', 'latest');
+  expectFeerate(context, feeratePerKw, Math.max(feerates.sizeOf(channel).feeratePerKw, acceptedPerKw));
+  return () => {
+    if (feeratePerKw > (store.channel(channel.index)?.highestFeeratePerKw ?? Infinity))
+      store.updateChannel(channel.index, { highestFeeratePerKw: feeratePerKw });
+  };
 }
 
 /** Checks a commitment of `side`. The next one includes the updates that the statechart has just received. */
@@ -154,7 +182,12 @@ function signAgain(
   // If the peer has rejected our update_fee, the node signs the commitment again at the old feerate. The statechart
   // must know both versions, since the peer can broadcast either.
   if (feeratePerKw === feerateOf(data, 'remote', 'previous') && feeratePerKw !== feerateOf(data, 'remote', 'latest')) {
-    expectSound(context, { data: { ...data, feeratePerKw, feeUpdates: [] }, htlcs }, 'remote', 'latest');
+    try {
+      expectSound(context, { data: { ...data, feeratePerKw, feeUpdates: [] }, htlcs }, 'remote', 'latest');
+    } catch (error) {
+      // The node must not take back the HTLCs of a commitment that is signed: see `refusesOffers`.
+      throw error instanceof Refusal ? new Refusal('channel_state', error.message) : error;
+    }
     context.driver.hear(channel, { type: 'warning', data: NOTHING });
     context.driver.rollBack(channel);
     return messageOf(context.driver.reconnect(channel, true), 'sendSigned', 'the commitment cannot be signed again');
@@ -163,7 +196,11 @@ function signAgain(
   return signedAgain(channel, { type: 'sendSigned', message: 'commitment_signed', commitment });
 }
 
-function applyOurs({ driver, store, hasDiskSpace }: SignerContext, channel: LiveChannel, updates: Updates): void {
+function applyOurs(
+  { driver, store, ledger, hasDiskSpace }: SignerContext,
+  channel: LiveChannel,
+  updates: Updates,
+): void {
   const { removals, feeratePerKw, adds } = updates;
   for (const { id, paymentPreimage } of removals) {
     const removal = paymentPreimage
@@ -174,6 +211,7 @@ function applyOurs({ driver, store, hasDiskSpace }: SignerContext, channel: Live
     if (applied?.state !== 'SENT_REMOVE_HTLC' || applied.removal?.kind !== removal.kind)
       throw new Refusal('channel_state', `HTLC ${id} is not irrevocably committed, or is resolved already`);
     store.deletePreimage({ channelIndex: channel.index, id });
+    if (removal.kind === 'failed') ledger.failed({ channelIndex: channel.index, id });
   }
   if (feeratePerKw !== undefined) {
     driver.tell(channel, { type: 'setFeerate', feeratePerKw });

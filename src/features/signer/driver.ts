@@ -9,6 +9,7 @@ import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
+import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelInterceptor, Effects } from '../../lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -33,10 +34,15 @@ export class ChannelDriver implements ChannelInterceptor {
   }
 
   /** Keeps the messages for `tell`, and passes the notices to the ledger at once, since the next request may need them. */
-  intercept({ index }: LiveChannel, _event: ExternalChannelEvent, _before: ChannelData, effects: Effects): Effects {
+  intercept(channel: LiveChannel, _event: ExternalChannelEvent, before: ChannelData, effects: Effects): Effects {
+    const { index, data } = channel;
     this.#effects = effects;
     return effects.filter(({ effect }) => {
       if ('htlc' in effect) this.#ledger.notice(index, effect);
+      if (effect.type === 'broadcastCommitment' && before.failure === undefined) {
+        const details = { channel: nameOf(channel), amountMsat: data.toLocalMsat };
+        this.#store.log.add('close', `signed a force close: ${data.failure?.reason}`, details);
+      }
       return effect.type.startsWith('broadcast') && effect.type !== 'broadcastFunding';
     });
   }

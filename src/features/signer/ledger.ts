@@ -1,25 +1,30 @@
 /**
- * Accounts for every HTLC that the signer offers. An offer is either covered by an incoming HTLC, or charged to the
- * spending limit. The signer takes a charge back only when it has seen that the offer cost us nothing.
+ * Accounts for every HTLC that the signer offers. An incoming HTLC covers the offer, or the owner has approved it, or
+ * else it counts towards the spending limit. It counts for as long as it is pending, and for a day after it is lost, so
+ * that a thief cannot hold the payments of many days and collect them at once.
  */
+import { equals } from 'uint8arrays/equals';
 import type { HtlcNotice } from '../../../machines/channel/effects.ts';
 import { minimumDepthFor, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import { GIVE_UP_BLOCKS } from '../../../machines/forwarding/rules.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { coverFault, TOO_MUCH_IN_FLIGHT, type CoverFault, type CoverTerms } from '../../../machines/signer/cover.ts';
-import type { Updates } from '../../../protocols/signer/messages.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Approval, Updates } from '../../../protocols/signer/messages.ts';
 import { MAX_MSAT, maxOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { forceCloseWeight } from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { formatSat } from '../../common/amounts.ts';
+import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import type { AcceptedHtlc } from '../../lightning/payments/switch/accepted-htlcs.ts';
 import { htlcKey } from '../../lightning/payments/switch/htlc-key.ts';
 import type { Rules, SignerPolicy } from './rules.ts';
-import type { Offer, SignerStore, Usage } from './store.ts';
+import type { Offer, SignerStore } from './store.ts';
+import type { UsageKind } from './usage.ts';
 
 export interface LedgerOptions {
   readonly store: SignerStore;
@@ -33,7 +38,7 @@ export interface LedgerOptions {
   readonly isChainOld: () => boolean;
 }
 
-type Planned = Omit<Offer, 'chargedPeriod'> & { readonly fault: CoverFault | undefined };
+type Planned = Offer & { readonly paymentHash: Uint8Array; readonly fault: CoverFault | undefined };
 
 const LIMITS = {
   payments: { rule: 'spending_limit', setting: 'daily_limit_sat' },
@@ -41,30 +46,60 @@ const LIMITS = {
   channels: { rule: 'channel_limit', setting: 'daily_channels' },
 } as const;
 
+const UNBACKED: CoverFault = { reason: "the signer's wallet could not pay the fees to enforce it", isPaired: true };
+
+const BACKED = { cover: 'covered by an incoming HTLC', limit: 'within daily_limit_sat', approval: 'as approved' };
+const CHARGED = { cover: 'max_forwards_sat', limit: 'daily_limit_sat', approval: 'its approval' };
+
 export class Ledger {
+  /** All that was charged to a limit or an approval since the start. `holdings.ts` compares two readings. */
+  chargedMsat: Msat = 0n;
   readonly #options: LedgerOptions;
 
   constructor(options: LedgerOptions) {
     this.#options = options;
   }
 
-  remaining(kind: Usage): bigint {
-    const { dailyLimitSat, dailyFeeLimitSat, dailyChannels } = this.#options.policy;
-    const limits = { payments: toMsat(dailyLimitSat), fees: toMsat(dailyFeeLimitSat), channels: BigInt(dailyChannels) };
-    return maxOf(limits[kind] - this.#options.store.used(kind), 0n);
+  remaining(kind: UsageKind): bigint {
+    const { policy, store } = this.#options;
+    const limits = {
+      payments: () => toMsat(policy.dailyLimitSat) - this.#pendingMsat('limit'),
+      forwards: () => toMsat(policy.maxForwardsSat) - this.#pendingMsat('cover'),
+      fees: () => toMsat(policy.dailyFeeLimitSat),
+      channels: () => BigInt(policy.dailyChannels),
+      peer_channels: () => BigInt(policy.dailyChannels),
+    };
+    return maxOf(limits[kind]() - store.usage.used(kind), 0n);
   }
 
-  /** Returns how much more may be forwarded under cover. Forwards that were lost beyond the spending limit count too. */
+  /** Returns how much more may be forwarded under cover. A forward that has ended on chain counts for a day. */
   get remainingCoverMsat(): Msat {
-    const { policy, store } = this.#options;
-    let usedMsat = maxOf(store.used('payments') - toMsat(policy.dailyLimitSat), 0n);
-    for (const { chargedPeriod, amountMsat } of store.forwards())
-      if (chargedPeriod === undefined) usedMsat += amountMsat;
-    return maxOf(toMsat(policy.maxForwardsSat) - usedMsat, 0n);
+    return this.remaining('forwards');
+  }
+
+  /** Returns what is left of each approval beside the HTLCs in flight. */
+  approvals(): Approval[] {
+    return this.#options.store.approvals.list().map(({ kind, subject, amountMsat }) => ({
+      kind,
+      subject,
+      amountMsat: kind === 'payment' ? this.#approvedMsat(subject) : amountMsat,
+    }));
+  }
+
+  /** Charges an amount without a check. Returns a function that takes the charge back, within a later turn. */
+  charge(kind: 'payments' | 'fees' | 'forwards', amountMsat: Msat): () => void {
+    this.chargedMsat += amountMsat;
+    return this.#options.store.usage.charge(kind, amountMsat);
+  }
+
+  /** Uses up an approval, even if the amount is smaller: after a payment, the thief knows its preimage. */
+  chargeApproval(approval: Approval): void {
+    this.chargedMsat += approval.amountMsat;
+    this.#options.store.approvals.delete(approval);
   }
 
   /** Refuses `what` unless the daily limit has room for the amount. Charges nothing. */
-  expectRoom(kind: Usage, amount: bigint, what: string): void {
+  expectRoom(kind: keyof typeof LIMITS, amount: bigint, what: string): void {
     const { rule, setting } = LIMITS[kind];
     this.#options.rules.check(rule, amount === 0n || amount <= this.remaining(kind), () =>
       kind === 'channels'
@@ -84,21 +119,23 @@ export class Ledger {
     };
   }
 
-  /** Admits the peers' new channels once they are confirmed, as far as the daily number allows. Call it in a turn. */
+  /**
+   * Admits the peers' new channels once they are confirmed, as far as their daily number allows. They have their own
+   * number, so that unknown peers cannot keep the owner from opening channels. Call it in a turn.
+   */
   admitConfirmed(): void {
-    const { channels, store, rules } = this.#options;
+    const { channels, store } = this.#options;
     for (const channel of channels.all()) {
-      const record = store.channel(channel.index);
-      if (record?.isAdmitted !== false || !this.#isDeep(channel)) continue;
-      if (this.remaining('channels') === 0n && rules.applies('channel_limit')) return;
-      store.charge('channels', 1n);
-      store.putChannel(channel.index, { ...record, isAdmitted: true });
+      if (store.channel(channel.index)?.isAdmitted !== false || !this.#isDeep(channel)) continue;
+      if (this.remaining('peer_channels') === 0n) return;
+      store.usage.charge('peer_channels', 1n);
+      store.updateChannel(channel.index, { isAdmitted: true });
     }
   }
 
   /** Lists the covered forwards, for which the wallet keeps its fee reserve. */
-  accepted(more: readonly Omit<Offer, 'chargedPeriod'>[] = []): AcceptedHtlc[] {
-    const covered = [...this.#options.store.forwards()].filter(({ chargedPeriod }) => chargedPeriod === undefined);
+  accepted(more: readonly Offer[] = []): AcceptedHtlc[] {
+    const covered = [...this.#options.store.offers()].filter(({ backing }) => backing === 'cover');
     return [...covered, ...more].flatMap(({ channelIndex, id, amountMsat, incoming }) => {
       if (incoming === undefined) return [];
       const cltvExpiry = this.#row('offered', { channelIndex, id })?.details.cltvExpiry;
@@ -108,7 +145,7 @@ export class Ledger {
   }
 
   /** Returns whether the wallet could enforce all covered forwards, and these as well. */
-  isBacked(more: readonly Planned[] = []): boolean {
+  isBacked(more: readonly Offer[] = []): boolean {
     const reserve = this.#options.reserve();
     return reserve.backsAll([]) || reserve.proposal(this.accepted(more), false).unbackedMsat === 0n;
   }
@@ -123,11 +160,11 @@ export class Ledger {
    * signer gives up when the incoming HTLC is about to expire and the outgoing channel is being closed on chain.
    */
   expectMayFail(incoming: HtlcLocation): void {
-    const { store, rules, channels, height } = this.#options;
+    const { store, rules, height } = this.#options;
     const offer = store.forward(incoming);
-    if (offer === undefined || offer.chargedPeriod !== undefined) return;
+    if (offer?.backing !== 'cover') return;
     const isExpiring = height() >= (this.#row('received', incoming)?.details.cltvExpiry ?? 0) - GIVE_UP_BLOCKS;
-    const givesUp = isExpiring && channels.get(offer.channelIndex)?.lifecycle !== 'normal';
+    const givesUp = isExpiring && this.#isOnChain(offer);
     rules.check(
       'forward_pending',
       givesUp && !store.hasPreimage(incoming),
@@ -135,40 +172,30 @@ export class Ledger {
     );
   }
 
+  /** Called when the channel has failed an incoming HTLC, which then repays nothing. */
+  failed(incoming: HtlcLocation): void {
+    const offer = this.#options.store.forward(incoming);
+    if (offer !== undefined && (offer.backing !== 'cover' || this.#isOnChain(offer))) this.#lose(offer);
+  }
+
   /**
    * Checks the HTLCs that the channel has added and not signed yet. Returns a function that records them, to be called
    * once they are signed.
    */
   plan(channel: LiveChannel, adds: Updates['adds']): () => void {
-    const { store, rules } = this.#options;
-    const { terms } = this;
-    let roomMsat = rules.applies('forward_limit') ? this.remainingCoverMsat : MAX_MSAT;
-    const taken = new Set<string>();
-    let planned = adds.map(({ incoming: named, ...outgoing }): Planned => {
-      const isTaken = named !== undefined && (store.forward(named) !== undefined || taken.has(htlcKey(named)));
-      const location = isTaken && rules.applies('cover_once') ? undefined : named;
-      const incoming = location && this.#row('received', location);
-      const channels = { incomingChannel: location?.channelIndex ?? -1, outgoingChannel: channel.index };
-      const fault =
-        coverFault({ ...channels, incoming, outgoing }, terms, rules.applies) ??
-        (outgoing.amountMsat > roomMsat ? TOO_MUCH_IN_FLIGHT : undefined);
-      if (fault === undefined) roomMsat -= outgoing.amountMsat;
-      const paired = fault?.isPaired === false ? undefined : location;
-      if (paired !== undefined) taken.add(htlcKey(paired));
-      return { channelIndex: channel.index, id: outgoing.id, amountMsat: outgoing.amountMsat, incoming: paired, fault };
-    });
-    const covered = planned.filter(({ fault }) => fault === undefined);
-    if (covered.length > 0 && rules.applies('fee_funds') && !this.isBacked(covered)) {
-      const unbacked = { reason: "the signer's wallet could not pay the fees to enforce it", isPaired: true };
-      planned = planned.map((each) => ({ ...each, fault: each.fault ?? unbacked }));
-    }
-    const charged = planned.filter(({ fault }) => fault !== undefined);
+    if (adds.length === 0) return () => {};
+    const { store } = this.#options;
+    const planned = this.#withApprovals(this.#withCover(channel.index, adds));
+    const charged = planned.filter(({ backing }) => backing === 'limit');
     const why = charged.find(({ incoming }) => incoming !== undefined)?.fault?.reason;
     const what = why === undefined ? 'a payment' : `a forward that is not covered (${why})`;
     this.expectRoom('payments', sumOf(charged.map(({ amountMsat }) => amountMsat)), what);
     return () => {
-      for (const { fault, ...offer } of planned)
-        store.putOffer({ ...offer, chargedPeriod: fault && store.charge('payments', offer.amountMsat) });
+      for (const { fault: _fault, paymentHash, ...offer } of planned) {
+        store.putOffer(offer);
+        const text = `signed HTLC ${offer.id} with the hash ${hexOf(paymentHash)}, ${BACKED[offer.backing]}`;
+        store.log.add(offer.incoming ? 'forward' : 'payment', text, { ...offer, channel: nameOf(channel) });
+      }
     };
   }
 
@@ -184,22 +211,91 @@ export class Ledger {
       const { paymentPreimage } = notice;
       if (this.#row('received', offer.incoming)?.removal === undefined)
         store.putPreimage({ ...offer.incoming, paymentPreimage });
-      return;
-    }
-    // An HTLC that ends on chain stays charged, since its amount may have gone to miners.
-    if (notice.type === 'htlcFailed') store.refund(offer);
-    store.deleteOffer(offer);
+    } else if (notice.type === 'htlcFailed') store.deleteOffer(offer);
+    else this.#lose(offer, notice.htlc.paymentHash);
+  }
+
+  /** Settles the offers of a channel that has ended, except for forwards that still depend on their incoming HTLC. */
+  channelEnded(channelIndex: number): void {
+    const { store } = this.#options;
+    for (const offer of store.offers()) if ((offer.incoming ?? offer).channelIndex === channelIndex) this.#lose(offer);
+    store.forgetChannel(channelIndex);
+  }
+
+  #withCover(channelIndex: number, adds: Updates['adds']): Planned[] {
+    const { terms } = this;
+    let roomMsat = this.remainingCoverMsat;
+    const taken = new Set<string>();
+    const planned = adds.map(({ incoming: named, ...outgoing }): Planned => {
+      const isTaken = named !== undefined && (!!this.#options.store.forward(named) || taken.has(htlcKey(named)));
+      const incoming = named && this.#row('received', named);
+      const channels = { incomingChannel: named?.channelIndex ?? -1, outgoingChannel: channelIndex };
+      const fault =
+        coverFault({ ...channels, incoming, isTaken, outgoing }, terms) ??
+        (outgoing.amountMsat > roomMsat ? TOO_MUCH_IN_FLIGHT : undefined);
+      if (fault === undefined) roomMsat -= outgoing.amountMsat;
+      const paired = fault?.isPaired === false ? undefined : named;
+      if (paired !== undefined) taken.add(htlcKey(paired));
+      const { id, amountMsat, paymentHash } = outgoing;
+      return { channelIndex, id, amountMsat, paymentHash, incoming: paired, fault, backing: fault ? 'limit' : 'cover' };
+    });
+    const covered = planned.filter(({ backing }) => backing === 'cover');
+    if (covered.length === 0 || this.isBacked(covered)) return planned;
+    return planned.map((each) => ({ ...each, fault: each.fault ?? UNBACKED, backing: 'limit' }));
+  }
+
+  #withApprovals(planned: readonly Planned[]): Planned[] {
+    const roomsMsat = new Map<string, Msat>();
+    return planned.map((each) => {
+      if (each.incoming !== undefined) return each;
+      const hash = hexOf(each.paymentHash);
+      const roomMsat = (roomsMsat.get(hash) ?? this.#approvedMsat(each.paymentHash)) - each.amountMsat;
+      if (roomMsat < 0n) return each;
+      roomsMsat.set(hash, roomMsat);
+      return { ...each, backing: 'approval' };
+    });
+  }
+
+  #approvedMsat(paymentHash: Uint8Array): Msat {
+    const amountMsat = this.#options.store.approvals.amountMsat({ kind: 'payment', subject: paymentHash });
+    if (amountMsat === 0n) return 0n;
+    const isSame = (offer: Offer): boolean =>
+      equals(this.#row('offered', offer)?.details.paymentHash ?? paymentHash, paymentHash);
+    return maxOf(amountMsat - this.#pendingMsat('approval', isSame), 0n);
+  }
+
+  #pendingMsat(backing: Offer['backing'], counts: (offer: Offer) => boolean = () => true): Msat {
+    let totalMsat = 0n;
+    for (const offer of this.#options.store.offers())
+      if (offer.backing === backing && counts(offer)) totalMsat += offer.amountMsat;
+    return totalMsat;
   }
 
   #incomingEnded(incoming: HtlcLocation, isPaid: boolean): void {
-    const { store, rules } = this.#options;
+    const { store } = this.#options;
     store.deletePreimage(incoming);
     const offer = store.forward(incoming);
     if (offer === undefined) return;
+    const isOffChain = !this.#isOnChain(incoming) && !this.#isOnChain(offer);
+    if (isPaid && isOffChain && this.terms.isReady(incoming.channelIndex)) store.deleteOffer(offer);
+    else this.#lose(offer);
+  }
+
+  /** Charges an offer that was paid, or that has ended on chain, where its amount may have gone to miners. */
+  #lose(offer: Offer, paymentHash: Uint8Array = new Uint8Array()): void {
+    const { store, channels } = this.#options;
+    const { backing, amountMsat } = offer;
     store.deleteOffer(offer);
-    if (isPaid && (this.#isReady(incoming.channelIndex) || !rules.applies('cover_confirmed'))) store.refund(offer);
-    // A covered forward was lost after all, or may yet be. The thief cannot spend that amount a second time.
-    if (!isPaid && offer.chargedPeriod === undefined) store.charge('payments', offer.amountMsat);
+    if (backing === 'approval') this.chargeApproval({ kind: 'payment', subject: paymentHash, amountMsat });
+    else this.charge(backing === 'cover' ? 'forwards' : 'payments', amountMsat);
+    const channel = channels.get(offer.channelIndex);
+    const text = `HTLC ${offer.id} was paid or has ended on chain, and is charged to ${CHARGED[backing]}`;
+    store.log.add('paid', text, { amountMsat, channel: channel && nameOf(channel) });
+  }
+
+  #isOnChain({ channelIndex }: HtlcLocation): boolean {
+    const data = this.#options.channels.get(channelIndex)?.data;
+    return data === undefined || (data.failure ?? data.fundingSpend) !== undefined;
   }
 
   #isReady(channelIndex: number): boolean {

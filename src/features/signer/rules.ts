@@ -1,6 +1,6 @@
 /**
  * The rules of the validating signer. Together they keep one promise: a thief who controls the node, and is also every
- * peer, takes no more than the spending limit and the documented fees (docs/operating/signer.md).
+ * peer, costs the owner no more than the figure of `max-loss.ts`. Behind the rules, `holdings.ts` checks their result.
  *
  * The signer runs the production statechart of each channel, so BOLT 2 itself guarantees that:
  * 1. We never sign or broadcast a revoked commitment, and revoke ours only with valid signatures for its successor.
@@ -17,12 +17,14 @@ export interface SignerPolicy {
   readonly dailyLimitSat: Sat;
   /** The most that wallet transactions and cooperative closes may pay in fees in 24 hours. */
   readonly dailyFeeLimitSat: Sat;
-  /** Closing a channel costs fees, so only this many new channels may carry our funds in 24 hours. */
+  /** Closing a channel costs fees, so the node may open only this many in 24 hours, and its peers as many again. */
   readonly dailyChannels: number;
   /** The most that covered forwards may have in flight. A thief who wins a pinning attack can take that much. */
   readonly maxForwardsSat: Sat;
   /** The most that one commitment may leave to miners, as its fee and as dust HTLCs. */
   readonly maxCommitmentFeeSat: Sat;
+  /** The most HTLCs that a new channel allows in each direction. Each one makes a force close more expensive. */
+  readonly maxHtlcs: number;
   /** The fewest blocks that the signer needs in order to punish a breach. */
   readonly minToSelfDelay: number;
   /** The confirmations after which the signer relies on a funding transaction. */
@@ -35,23 +37,26 @@ export const defaultSignerPolicy: SignerPolicy = {
   dailyChannels: 5,
   maxForwardsSat: 1_000_000n,
   maxCommitmentFeeSat: 500_000n,
+  maxHtlcs: 12,
   minToSelfDelay: 144,
   minDepth: 3,
 };
 
-/** The rules that only the signer checks. The attacker's search finds a theft if any one of them is removed. */
+/** The rules that only the signer checks. The tests have a theft for each of them. */
 const OWN_RULES = [
   'spending_limit',
   'fee_limit',
   'channel_limit',
   'new_keys',
+  'new_funding',
   'same_terms',
+  'htlc_limit',
   'breach_delay',
+  'commitment_feerate',
   'commitment_fee',
   'commitment_balance',
   'forward_pending',
   'forward_limit',
-  'cover_once',
   'fee_funds',
   'close_settled',
   'close_destination',
@@ -66,16 +71,32 @@ export type Rule = (typeof OWN_RULES)[number] | CoverRule;
 export const signerRules: readonly Rule[] = [...OWN_RULES, ...coverRules];
 
 /**
- * These refusals cannot be switched off, even in a test. `channel_state` stands for all rules of the channel's
- * statechart, and `capacity` protects the signer's disk and memory.
+ * The other reasons for a refusal. `channel_state` stands for all rules of the channel's statechart, `holdings` for the
+ * check of a whole batch, and `capacity` protects the signer's disk and memory.
  */
 export type FixedRule =
   | 'channel_state'
   | 'channel_unknown'
   | 'channel_closed'
+  | 'holdings'
   | 'capacity'
   | 'malformed'
+  | 'signer_behind'
+  | 'locked_out'
   | 'owner_only';
+
+/** The signer refuses a commitment by these rules only if it has never signed one with that number. */
+const AGAINST_OFFERS: readonly (Rule | FixedRule)[] = [
+  'spending_limit',
+  'fee_funds',
+  'commitment_feerate',
+  'commitment_fee',
+  'commitment_balance',
+  'capacity',
+];
+
+/** Returns whether a node may take its HTLCs and its feerate out of a commitment that was refused by this rule. */
+export const refusesOffers = (rule: string): boolean => (AGAINST_OFFERS as readonly string[]).includes(rule);
 
 /** Thrown to refuse one request. The other requests of the batch go on. */
 export class Refusal extends RunnelError {
@@ -88,16 +109,7 @@ export class Refusal extends RunnelError {
 }
 
 export class Rules {
-  readonly #removed: Rule | undefined;
-
-  /** Only the attacker's search passes `removed`, to prove that it would notice a missing rule. */
-  constructor(removed?: Rule) {
-    this.#removed = removed;
-  }
-
-  readonly applies = (rule: Rule): boolean => rule !== this.#removed;
-
   check(rule: Rule, holds: boolean, reason: () => string): void {
-    if (!holds && this.applies(rule)) throw new Refusal(rule, reason());
+    if (!holds) throw new Refusal(rule, reason());
   }
 }

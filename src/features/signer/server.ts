@@ -1,6 +1,7 @@
 import { equals } from 'uint8arrays/equals';
 import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
+import { decodeGreeting, encodeGreeting, LINK_VERSION, versionFault } from '../../../protocols/signer/greeting.ts';
 import { batch, frameJoiner, framesOf, reply, type Answer } from '../../../protocols/signer/messages.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';
 import type { Logger } from '../../common/logging.ts';
@@ -12,7 +13,7 @@ export interface SignerServerOptions {
   readonly transport: TowerTransport;
   readonly address: NodeAddress;
   readonly key: StaticKey;
-  /** The public key of `runnel signer status` and `runnel signer close`, whose secret never leaves this machine. */
+  /** The public key of the owner's commands, whose secret never leaves this machine. */
   readonly ownerKey?: Uint8Array;
   readonly logger: Logger;
 }
@@ -27,24 +28,48 @@ export function serveSigner(signer: ValidatingSigner, options: SignerServerOptio
   let working: Promise<unknown> = Promise.resolve();
   const send = (connection: TowerConnection, answers: readonly Answer[] | undefined, hasStatus: boolean): void => {
     const { ledger } = signer.context;
-    const remaining = { remainingMsat: ledger.remaining('payments'), remainingCoverMsat: ledger.remainingCoverMsat };
+    const remaining = {
+      remainingMsat: ledger.remaining('payments'),
+      remainingCoverMsat: ledger.remainingCoverMsat,
+      approvals: ledger.approvals(),
+    };
     connection.send(
       framesOf(encode(reply, { answers, ...remaining, status: hasStatus ? signer.status() : undefined })),
     );
   };
+  const isLockedOut = (): boolean => signer.context.store.custody !== 'serving';
   let isStatusDue = false;
   let isBusy = false;
   // While a batch is being handled, the status would show changes that are not on disk. It then goes with the answers.
   signer.onStatus = () => {
-    if (isBusy) isStatusDue = true;
+    if (isLockedOut()) void node?.close();
+    else if (isBusy) isStatusDue = true;
     else if (node !== undefined) send(node, undefined, true);
+  };
+  /** Answers a connection's first message, and returns whether the signer serves that connection. */
+  const greet = (connection: TowerConnection, isOwner: boolean, message: Uint8Array): boolean => {
+    const fault = versionFault(LINK_VERSION, decodeGreeting(message).version);
+    connection.send(framesOf(encodeGreeting(isLockedOut())));
+    if (isOwner) return fault === undefined;
+    if (fault !== undefined) signer.alarms.raise('signer_refused', 'version', { message: fault });
+    if (fault !== undefined || isLockedOut()) return false;
+    signer.alarms.clear('signer_refused', 'version');
+    void node?.close();
+    node = connection;
+    logger.info('the node has connected');
+    return true;
   };
   const serve = (connection: TowerConnection, isOwner: boolean): ConnectionHandlers => {
     const join = frameJoiner();
+    let isServed: boolean | undefined;
     return {
       onMessage(frame) {
         const message = join(frame);
-        if (message === undefined) return undefined;
+        if (message === undefined || isServed === false) return undefined;
+        if (isServed === undefined) {
+          isServed = greet(connection, isOwner, message);
+          return isServed ? undefined : void connection.close();
+        }
         const requests = decode(batch, message);
         const answered = working.then(async () => {
           if (!isOwner && connection !== node) return;
@@ -52,6 +77,8 @@ export function serveSigner(signer: ValidatingSigner, options: SignerServerOptio
           const answers = await signer.answer(requests, isOwner).finally(() => (isBusy = false));
           send(connection, answers, isStatusDue || requests.length === 0 || requests[0]?.type === 'channels');
           isStatusDue &&= isOwner;
+          // The node must learn of an approval at once.
+          if (isStatusDue) signer.onStatus();
         });
         working = answered.catch(() => {});
         return answered;
@@ -71,9 +98,6 @@ export function serveSigner(signer: ValidatingSigner, options: SignerServerOptio
         void connection.close();
         return { onMessage: () => {}, onEnd: () => {} };
       }
-      void node?.close();
-      node = connection;
-      logger.info('the node has connected');
       return serve(connection, false);
     },
   });

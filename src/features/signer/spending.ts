@@ -4,33 +4,57 @@ import { equals } from 'uint8arrays/equals';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { fundingScriptOf } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { isP2wsh } from '../../../machines/commitment/scripts.ts';
-import { displayTxid } from '../../../protocols/hex.ts';
-import type { RequestOf } from '../../../protocols/signer/messages.ts';
-import { sumOf, toMsat } from '../../../protocols/units.ts';
-import { addressOfScript } from '../../bitcoin/wallet/address.ts';
-import { dustLimit } from '../../bitcoin/wallet/coin-selection.ts';
+import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import type { Approval, RequestOf } from '../../../protocols/signer/messages.ts';
+import { sumOf, toMsat, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
+import { addressOfScript, bitcoinNetwork } from '../../bitcoin/wallet/address.ts';
+import { dustLimit, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../bitcoin/wallet/transaction-builder.ts';
+import { formatSat } from '../../common/amounts.ts';
+import type { KeysOf } from '../../lightning/channels/channel-table.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { SignerContext } from './context.ts';
 import { Refusal } from './rules.ts';
 
 /** These are Bitcoin Core's limits for a standard transaction, and for a chain of unconfirmed ones. */
 const [MAX_WEIGHT, MAX_CHAIN] = [400_000, 24];
 
+const MAX_LOGGED = 5;
+
+type Output = Transaction['outs'][number];
+
+export const fundingTxidOf: KeysOf<DisplayTxid> = ({ data: { funding } }) =>
+  funding ? [displayTxid(funding.txid)] : [];
+
 const isStandard = (script: Uint8Array): boolean => addressOfScript(script, networks.bitcoin) !== undefined;
 
-/**
- * Builds and signs the transaction, and returns it for the signer's own broadcast. Outputs are free if they pay the
- * wallet, the owner's descriptor, or a channel for which the signer holds the peer's first signature. Any other output
- * is charged to the spending limit, unless it looks like a funding output and is therefore refused.
- */
-export function spend(context: SignerContext, request: RequestOf<'spend'>): Transaction | undefined {
+export interface Spend {
+  readonly transaction: Transaction;
+  /** Takes the charges back, if no mempool will ever accept the transaction. Call it in a turn. */
+  readonly refund: () => void;
+}
+
+const inputsOf = ({ inputs }: RequestOf<'spend'>): { readonly txid: DisplayTxid; readonly outputIndex: number }[] =>
+  inputs.map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
+
+export function transactionOf(request: RequestOf<'spend'>): Transaction {
+  const sequenced = inputsOf(request).map((input) => ({ ...input, sequence: REPLACEABLE }));
+  return unsignedTransaction(sequenced, request.outputs, request.lockTime);
+}
+
+/** Builds and signs the transaction, and returns it for the signer's own broadcast unless the wallet has it already. */
+export function spend(context: SignerContext, request: RequestOf<'spend'>): Spend | undefined {
   const { wallet, store, rules, ledger, height } = context;
-  const inputs = request.inputs.map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));
-  const sequenced = inputs.map((input) => ({ ...input, sequence: REPLACEABLE }));
-  const transaction = unsignedTransaction(sequenced, request.outputs, request.lockTime);
+  const [inputs, transaction] = [inputsOf(request), transactionOf(request)];
   const txid = transaction.getId();
-  const isRepeated = store.hasSpend(txid);
-  if (isRepeated && wallet.knows(txid)) return undefined;
+  if (store.hasSpend(txid) && wallet.knows(txid)) return undefined;
+  // The signer's chain backend may lag by a block or two, and then rebroadcasts the transaction when it has caught up.
+  if (request.lockTime > height() + 2)
+    throw new Refusal(
+      'signer_behind',
+      `the transaction is for block ${request.lockTime}, and the signer is at ${height()}`,
+    );
   const keyOf = (utxo: (typeof inputs)[number]): string => `${utxo.txid}:${utxo.outputIndex}`;
   const free = new Map(wallet.listUnspent('available').map((utxo) => [keyOf(utxo), utxo]));
   const utxos = inputs.flatMap((input) => free.get(keyOf(input)) ?? []);
@@ -50,13 +74,8 @@ export function spend(context: SignerContext, request: RequestOf<'spend'>): Tran
     transaction.weight() <= MAX_WEIGHT &&
     request.outputs.length > 0 &&
     request.outputs.every(({ script, amountSat }) => isStandard(script) && amountSat >= dustLimit(script)) &&
-    (utxos.every(({ confirmations }) => confirmations > 0) || wallet.unconfirmedTransactions().length < MAX_CHAIN) &&
-    // The signer's chain backend may lag by a block or two, and then rebroadcasts the transaction when it has caught up.
-    request.lockTime <= height() + 2;
+    (utxos.every(({ confirmations }) => confirmations > 0) || wallet.unconfirmedTransactions().length < MAX_CHAIN);
   if (!isRelayable) throw new Refusal('malformed', 'the transaction could not be relayed');
-  const lostSat = sumOf(
-    request.outputs.filter((_, index) => !isOurs(context, transaction, index)).map(({ amountSat }) => amountSat),
-  );
   const confirmedSat = sumOf(utxos.filter(({ confirmations }) => confirmations > 0).map(({ amountSat }) => amountSat));
   rules.check(
     'fee_funds',
@@ -64,31 +83,72 @@ export function spend(context: SignerContext, request: RequestOf<'spend'>): Tran
       ledger.accepted().length === 0,
     () => "the signer's wallet needs these UTXOs to enforce the forwards in flight",
   );
-  if (!isRepeated) {
-    ledger.expectRoom('payments', toMsat(lostSat), 'a payment on chain');
-    ledger.expectRoom('fees', toMsat(feeSat), 'the fee of the transaction');
-    store.charge('payments', toMsat(lostSat));
-    store.charge('fees', toMsat(feeSat));
-  }
+  const refund = charge(context, transaction, feeSat);
   store.putSpend(txid, () => wallet.recordTransaction(transaction));
-  return transaction;
+  return { transaction, refund };
 }
 
-function isOurs({ wallet, channels, rules }: SignerContext, transaction: Transaction, outputIndex: number): boolean {
-  const { script = new Uint8Array(), value } = transaction.outs[outputIndex] ?? {};
-  if (wallet.owns(script) || wallet.cold.owns(script)) return true;
-  if (!isP2wsh(script)) return false;
-  // Without a commitment that spends exactly this output, the peer could hold the funds for ransom.
-  const txid = transaction.getHash();
-  const isSigned = [...channels.all()].some(
-    ({ data }) =>
-      data.isOpener &&
-      data.localSignatures !== undefined &&
-      data.funding?.outputIndex === outputIndex &&
-      equals(data.funding.txid, txid) &&
-      data.fundingSatoshis === value &&
-      equals(script, fundingScriptOf(negotiated(data))),
+/**
+ * Outputs are free if they pay the wallet or the owner's descriptor. A funding output counts as a new channel, and its
+ * push as a payment. Any other output needs an approval, or is charged to the spending limit.
+ */
+function charge(context: SignerContext, transaction: Transaction, feeSat: Sat): () => void {
+  const { wallet, store, ledger, openings, feerates } = context;
+  const isOwn = ({ script }: Output): boolean => wallet.owns(script) || wallet.cold.owns(script);
+  const approved = new Map<string, Approval>();
+  const funded: LiveChannel[] = [];
+  const payees: string[] = [];
+  let [paidMsat, sentSat] = [0n, 0n];
+  for (const [outputIndex, output] of transaction.outs.entries()) {
+    if (isOwn(output)) continue;
+    const { script: subject, value } = output;
+    const approval = { kind: 'withdrawal', subject, amountMsat: toMsat(value) } as const;
+    const isApproved = !approved.has(hexOf(subject)) && approval.amountMsat <= store.approvals.amountMsat(approval);
+    if (isApproved) approved.set(hexOf(subject), approval);
+    else if (isP2wsh(subject)) funded.push(...channelsOf(context, transaction, outputIndex));
+    else paidMsat += toMsat(value);
+    payees.push(`${formatSat(value)} to ${addressOfScript(subject, bitcoinNetwork(context.chainName))}`);
+    sentSat += value;
+  }
+  for (const { data } of funded) paidMsat += toMsat(data.fundingSatoshis) - data.toLocalMsat;
+  // A thief could split the wallet into UTXOs that are not worth spending, so each further UTXO costs its fee now.
+  const numAdded = Math.max(transaction.outs.filter(isOwn).length - transaction.ins.length, 0);
+  const feeMsat = toMsat(feeSat + feeOf(numAdded * INPUT_WEIGHT, feerates.estimatePerKw));
+  ledger.expectRoom('channels', BigInt(funded.length), 'the funding transaction cannot be signed');
+  ledger.expectRoom('payments', paidMsat, 'a payment on chain');
+  ledger.expectRoom('fees', feeMsat, 'the fee of the transaction');
+  for (const approval of approved.values()) ledger.chargeApproval(approval);
+  for (const { index } of funded) {
+    store.updateChannel(index, { isAdmitted: true });
+    openings.funded(index);
+  }
+  const more = payees.length > MAX_LOGGED ? ` and ${payees.length - MAX_LOGGED} more` : '';
+  const what = payees.slice(0, MAX_LOGGED).join(', ') || "only the wallet or the owner's descriptor";
+  const text = `signed ${transaction.getId()}, with a fee of ${formatSat(feeSat)}: it pays ${what}${more}`;
+  store.log.add(funded.length > 0 ? 'open' : 'withdrawal', text, { amountMsat: toMsat(sentSat) });
+  store.usage.charge('channels', BigInt(funded.length));
+  const refunds = [ledger.charge('payments', paidMsat), ledger.charge('fees', feeMsat)];
+  return () => refunds.forEach((refund) => refund());
+}
+
+/** Without a commitment that spends exactly this output, the peer could hold the funds for ransom. */
+function channelsOf({ channels, rules }: SignerContext, transaction: Transaction, outputIndex: number): LiveChannel[] {
+  const { script, value } = transaction.outs[outputIndex] as Output;
+  const signed = channels
+    .withKey(fundingTxidOf, transaction.getId())
+    .filter(
+      ({ data, isEnded }) =>
+        !isEnded &&
+        data.isOpener &&
+        data.localSignatures !== undefined &&
+        data.funding?.outputIndex === outputIndex &&
+        data.fundingSatoshis === value &&
+        equals(script, fundingScriptOf(negotiated(data))),
+    );
+  rules.check(
+    'funding_signed',
+    signed.length > 0,
+    () => 'a P2WSH output is no channel for which the signer has a commitment',
   );
-  rules.check('funding_signed', isSigned, () => 'a P2WSH output is no channel for which the signer has a commitment');
-  return true;
+  return signed;
 }

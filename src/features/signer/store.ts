@@ -1,31 +1,13 @@
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import type { Custody } from '../../../machines/signer/custody.machine.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
-import type { Database, Migration, SqlParameter } from '../../common/storage/database.ts';
+import type { Database } from '../../common/storage/database.ts';
 import { htlcKey } from '../../lightning/payments/switch/htlc-key.ts';
-
-export const signerMigrations: readonly Migration[] = [
-  {
-    name: 'tables',
-    sql: `
-      CREATE TABLE signer (first_index INTEGER NOT NULL, first_height INTEGER) STRICT;
-      CREATE TABLE signer_channels (
-        channel_index INTEGER PRIMARY KEY, terms_hash BLOB NOT NULL, is_opened INTEGER NOT NULL,
-        is_admitted INTEGER NOT NULL, close_fee_sat INTEGER NOT NULL
-      ) STRICT;
-      CREATE TABLE signer_offers (
-        channel_index INTEGER, id INTEGER, amount_msat INTEGER NOT NULL, incoming_index INTEGER, incoming_id INTEGER,
-        charged_period INTEGER, PRIMARY KEY (channel_index, id)
-      ) STRICT, WITHOUT ROWID;
-      CREATE TABLE signer_preimages (
-        channel_index INTEGER, id INTEGER, preimage BLOB NOT NULL, PRIMARY KEY (channel_index, id)
-      ) STRICT, WITHOUT ROWID;
-      CREATE TABLE signer_usage (
-        kind TEXT, period INTEGER, amount_msat INTEGER NOT NULL, PRIMARY KEY (kind, period)
-      ) STRICT, WITHOUT ROWID;
-      CREATE TABLE signer_spends (txid TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
-    `,
-  },
-];
+import { Approvals } from './approvals.ts';
+import { SignerLog } from './log.ts';
+import { signerMigrations } from './schema.ts';
+import { TurnWrites } from './turn-writes.ts';
+import { Usage } from './usage.ts';
 
 /** What the signer remembers of a channel beside its statechart. The row stays forever, since it reserves the keys. */
 export interface ChannelRecord {
@@ -34,50 +16,51 @@ export interface ChannelRecord {
   readonly isOpened: boolean;
   /** True once the channel has counted towards the daily number of channels. */
   readonly isAdmitted: boolean;
-  /** The highest cost to us of any closing transaction that we have signed. */
-  readonly closeFeeSat: Sat;
+  /** The highest feerate of any commitment that we have signed. The peer can still broadcast a revoked one. */
+  readonly highestFeeratePerKw: number;
+  /** The least that any closing transaction which we have signed pays to the owner. */
+  readonly payoutSat: Sat | undefined;
 }
 
 /** An outgoing HTLC that the signer has signed. A forward stays until its incoming HTLC is resolved too. */
 export interface Offer extends HtlcLocation {
   readonly amountMsat: Msat;
   readonly incoming: HtlcLocation | undefined;
-  /** The period in which the amount was charged to the spending limit. Undefined if `incoming` covers the offer. */
-  readonly chargedPeriod: number | undefined;
+  /** What answers for the amount: the incoming HTLC, the spending limit, or an approval of the owner. */
+  readonly backing: 'cover' | 'limit' | 'approval';
 }
 
 export interface Preimage extends HtlcLocation {
   readonly paymentPreimage: Uint8Array;
 }
 
-/** Payments and fees are counted in msat, and channels one by one. */
-export type Usage = 'payments' | 'fees' | 'channels';
-
-const PERIOD_MS = 10 * 60_000;
-/** A charge counts for the rest of its period and for this many more, so for at least 24 hours. */
-const PERIODS = 144;
-
 /**
  * Holds the signer's own state in memory, and writes the changes in the same database transaction as the channels.
  * It is a participant of each turn.
  */
 export class SignerStore {
+  readonly usage: Usage;
+  readonly approvals: Approvals;
+  readonly log: SignerLog;
   readonly #database: Database;
-  readonly #now: () => number;
+  readonly #writes: TurnWrites;
   readonly #offers = new Map<string, Offer>();
   readonly #forwards = new Map<string, Offer>();
   readonly #preimages = new Map<string, Preimage>();
   readonly #channels = new Map<number, ChannelRecord | undefined>();
-  readonly #usage: Record<Usage, Map<number, bigint>> = { payments: new Map(), fees: new Map(), channels: new Map() };
-  /** The turn's writes. A later write to the same row replaces an earlier one. */
-  readonly #writes = new Map<string, () => void>();
   firstIndex = 0;
   firstHeight: number | undefined;
   nextIndex = 0;
+  custody: Custody = 'serving';
+  /** See `Feerates.allowedPerKw`. */
+  allowedFeeratePerKw = 0;
 
   constructor(database: Database, now: () => number) {
     this.#database = database;
-    this.#now = now;
+    this.#writes = new TurnWrites(database);
+    this.usage = new Usage(this.#writes, now);
+    this.approvals = new Approvals(this.#writes, now);
+    this.log = new SignerLog(this.#writes, now);
     database.migrate('signer', signerMigrations);
     this.reset();
   }
@@ -88,9 +71,20 @@ export class SignerStore {
     database.run('INSERT INTO signer (first_index) VALUES (?)', firstIndex);
   }
 
-  begin(height: number): void {
+  begin(height: number, firstIndex: number): void {
     this.firstHeight = height;
-    this.#write('signer', 'UPDATE signer SET first_height = ?', height);
+    this.firstIndex = this.nextIndex = firstIndex;
+    this.#writes.run('signer', 'UPDATE signer SET first_height = ?, first_index = ?', height, firstIndex);
+  }
+
+  setCustody(custody: Custody): void {
+    if (custody !== this.custody) this.#writes.run('custody', 'UPDATE signer SET custody = ?', custody);
+    this.custody = custody;
+  }
+
+  setAllowedFeerate(feeratePerKw: number): void {
+    this.allowedFeeratePerKw = feeratePerKw;
+    this.#writes.run('feerate', 'UPDATE signer SET allowed_feerate = ?', feeratePerKw);
   }
 
   channel(channelIndex: number): ChannelRecord | undefined {
@@ -101,13 +95,15 @@ export class SignerStore {
       terms_hash: Uint8Array;
       is_opened: number;
       is_admitted: number;
-      close_fee_sat: Sat;
+      highest_feerate: number;
+      payout_sat: Sat | null;
     }>(sql, channelIndex);
     const record = row && {
       termsHash: row.terms_hash,
       isOpened: row.is_opened === 1,
       isAdmitted: row.is_admitted === 1,
-      closeFeeSat: row.close_fee_sat,
+      highestFeeratePerKw: row.highest_feerate,
+      payoutSat: row.payout_sat ?? undefined,
     };
     if (record !== undefined) this.#channels.set(channelIndex, record);
     return record;
@@ -116,9 +112,23 @@ export class SignerStore {
   putChannel(channelIndex: number, record: ChannelRecord): void {
     this.#channels.set(channelIndex, record);
     this.nextIndex = Math.max(this.nextIndex, channelIndex + 1);
-    const sql = 'INSERT OR REPLACE INTO signer_channels VALUES (?, ?, ?, ?, ?)';
-    const { termsHash, isOpened, isAdmitted, closeFeeSat } = record;
-    this.#write(`channel ${channelIndex}`, sql, channelIndex, termsHash, isOpened, isAdmitted, closeFeeSat);
+    const { termsHash, isOpened, isAdmitted, highestFeeratePerKw, payoutSat } = record;
+    const row = [channelIndex, termsHash, isOpened, isAdmitted, highestFeeratePerKw, payoutSat];
+    this.#writes.run(
+      `channel ${channelIndex}`,
+      'INSERT OR REPLACE INTO signer_channels VALUES (?, ?, ?, ?, ?, ?)',
+      ...row,
+    );
+  }
+
+  /** Changes the record of a channel that the signer has opened itself, and so not restored from a backup. */
+  updateChannel(channelIndex: number, change: Partial<ChannelRecord>): void {
+    const record = this.channel(channelIndex);
+    if (record !== undefined) this.putChannel(channelIndex, { ...record, ...change });
+  }
+
+  offers(): Iterable<Offer> {
+    return this.#offers.values();
   }
 
   offer(outgoing: HtlcLocation): Offer | undefined {
@@ -130,28 +140,26 @@ export class SignerStore {
     return this.#forwards.get(htlcKey(incoming));
   }
 
-  forwards(): Iterable<Offer> {
-    return this.#forwards.values();
-  }
-
   putOffer(offer: Offer): void {
-    const { channelIndex, id, amountMsat, incoming, chargedPeriod } = offer;
+    const { channelIndex, id, amountMsat, incoming, backing } = offer;
     this.#keep(offer);
-    const row = [channelIndex, id, amountMsat, incoming?.channelIndex, incoming?.id, chargedPeriod];
-    this.#write(`offer ${htlcKey(offer)}`, 'INSERT OR REPLACE INTO signer_offers VALUES (?, ?, ?, ?, ?, ?)', ...row);
+    const row = [channelIndex, id, amountMsat, incoming?.channelIndex, incoming?.id, backing];
+    this.#writes.run(
+      `offer ${htlcKey(offer)}`,
+      'INSERT OR REPLACE INTO signer_offers VALUES (?, ?, ?, ?, ?, ?)',
+      ...row,
+    );
   }
 
   deleteOffer(offer: Offer): void {
     this.#offers.delete(htlcKey(offer));
     if (offer.incoming !== undefined) this.#forwards.delete(htlcKey(offer.incoming));
     const sql = 'DELETE FROM signer_offers WHERE channel_index = ? AND id = ?';
-    this.#write(`offer ${htlcKey(offer)}`, sql, offer.channelIndex, offer.id);
+    this.#writes.run(`offer ${htlcKey(offer)}`, sql, offer.channelIndex, offer.id);
   }
 
-  /** Drops what is left of a channel that has ended, except for forwards that still depend on their incoming HTLC. */
+  /** Drops what is left of a channel that has ended. The ledger must have settled its offers. */
   forgetChannel(channelIndex: number): void {
-    for (const offer of this.#offers.values())
-      if ((offer.incoming ?? offer).channelIndex === channelIndex) this.deleteOffer(offer);
     for (const preimage of this.#preimages.values())
       if (preimage.channelIndex === channelIndex) this.deletePreimage(preimage);
     if (!this.#writes.has(`channel ${channelIndex}`)) this.#channels.delete(channelIndex);
@@ -170,54 +178,28 @@ export class SignerStore {
     const { channelIndex, id, paymentPreimage } = preimage;
     this.#preimages.set(htlcKey(preimage), preimage);
     const sql = 'INSERT OR REPLACE INTO signer_preimages VALUES (?, ?, ?)';
-    this.#write(`preimage ${htlcKey(preimage)}`, sql, channelIndex, id, paymentPreimage);
+    this.#writes.run(`preimage ${htlcKey(preimage)}`, sql, channelIndex, id, paymentPreimage);
   }
 
   deletePreimage(incoming: HtlcLocation): void {
     if (!this.#preimages.delete(htlcKey(incoming))) return;
     const sql = 'DELETE FROM signer_preimages WHERE channel_index = ? AND id = ?';
-    this.#write(`preimage ${htlcKey(incoming)}`, sql, incoming.channelIndex, incoming.id);
+    this.#writes.run(`preimage ${htlcKey(incoming)}`, sql, incoming.channelIndex, incoming.id);
   }
 
-  /** Returns the total of the last 24 hours. If the clock was set back, the charges of later times count too. */
-  used(kind: Usage): bigint {
-    const first = this.#period - PERIODS;
-    let total = 0n;
-    for (const [period, amount] of this.#usage[kind]) if (period >= first) total += amount;
-    return total;
-  }
-
-  /** Adds to the present period, and returns that period. */
-  charge(kind: Usage, amount: bigint): number {
-    const period = this.#period;
-    if (!this.#usage[kind].has(period)) {
-      for (const old of this.#usage[kind].keys()) if (old < period - PERIODS) this.#usage[kind].delete(old);
-      this.#write(`old ${kind}`, 'DELETE FROM signer_usage WHERE kind = ? AND period < ?', kind, period - PERIODS);
-    }
-    this.#setUsage(kind, period, (this.#usage[kind].get(period) ?? 0n) + amount);
-    return period;
-  }
-
-  /** Takes back the charge for an offer, which has cost us nothing after all. */
-  refund({ amountMsat, chargedPeriod }: Offer): void {
-    const usedMsat = this.#usage.payments.get(chargedPeriod ?? -1);
-    if (chargedPeriod !== undefined && usedMsat !== undefined)
-      this.#setUsage('payments', chargedPeriod, usedMsat - amountMsat);
-  }
-
-  /** Returns whether the node has asked for this wallet transaction, and the signer has signed it. */
+  /** Returns whether the signer has signed this wallet transaction for the node or the owner, and not for a sweep. */
   hasSpend(txid: string): boolean {
     return this.#database.get('SELECT 1 FROM signer_spends WHERE txid = ?', txid) !== undefined;
   }
 
   /** `record` writes to the wallet, in the turn's database transaction. */
   putSpend(txid: string, record: () => void): void {
-    this.#write(`spend ${txid}`, 'INSERT OR IGNORE INTO signer_spends VALUES (?)', txid);
-    this.#writes.set(`wallet ${txid}`, record);
+    this.#writes.run(`spend ${txid}`, 'INSERT OR IGNORE INTO signer_spends VALUES (?)', txid);
+    this.#writes.call(`wallet ${txid}`, record);
   }
 
   persist(): void {
-    for (const write of this.#writes.values()) write();
+    this.#writes.persist();
   }
 
   committed(): void {
@@ -226,48 +208,43 @@ export class SignerStore {
 
   reset(): void {
     const database = this.#database;
-    const usage = Object.values(this.#usage);
-    for (const map of [this.#writes, this.#offers, this.#forwards, this.#preimages, this.#channels, ...usage])
-      map.clear();
-    const own = database.get<{ first_index: number; first_height: number | null; next_index: number | null }>(
+    for (const each of [this.#writes, this.#offers, this.#forwards, this.#preimages, this.#channels]) each.clear();
+    const own = database.get<OwnRow>(
       'SELECT *, (SELECT MAX(channel_index) + 1 FROM signer_channels) AS next_index FROM signer',
     );
     if (own === undefined) throw new Error(`${database.path} is not the database of a signer`);
     this.firstIndex = own.first_index;
     this.firstHeight = own.first_height ?? undefined;
     this.nextIndex = own.next_index ?? own.first_index;
+    this.custody = own.custody;
+    this.allowedFeeratePerKw = own.allowed_feerate;
     for (const row of database.all<OfferRow>('SELECT * FROM signer_offers')) {
       const { incoming_index: channelIndex, incoming_id: id } = row;
       this.#keep({
         ...locationOf(row),
         amountMsat: row.amount_msat,
         incoming: channelIndex === null || id === null ? undefined : { channelIndex, id: BigInt(id) },
-        chargedPeriod: row.charged_period ?? undefined,
+        backing: row.backing,
       });
     }
     for (const row of database.all<LocationRow & { preimage: Uint8Array }>('SELECT * FROM signer_preimages'))
       this.#preimages.set(htlcKey(locationOf(row)), { ...locationOf(row), paymentPreimage: row.preimage });
-    for (const row of database.all<{ kind: Usage; period: number; amount_msat: Msat }>('SELECT * FROM signer_usage'))
-      this.#usage[row.kind].set(row.period, row.amount_msat);
-  }
-
-  get #period(): number {
-    return Math.floor(this.#now() / PERIOD_MS);
-  }
-
-  #setUsage(kind: Usage, period: number, amount: bigint): void {
-    this.#usage[kind].set(period, amount);
-    this.#write(`${kind} ${period}`, 'INSERT OR REPLACE INTO signer_usage VALUES (?, ?, ?)', kind, period, amount);
+    this.usage.load();
+    this.approvals.load();
   }
 
   #keep(offer: Offer): void {
     this.#offers.set(htlcKey(offer), offer);
     if (offer.incoming !== undefined) this.#forwards.set(htlcKey(offer.incoming), offer);
   }
+}
 
-  #write(row: string, sql: string, ...parameters: readonly SqlParameter[]): void {
-    this.#writes.set(row, () => this.#database.run(sql, ...parameters));
-  }
+interface OwnRow {
+  readonly first_index: number;
+  readonly first_height: number | null;
+  readonly next_index: number | null;
+  readonly custody: Custody;
+  readonly allowed_feerate: number;
 }
 
 interface LocationRow {
@@ -279,7 +256,7 @@ interface OfferRow extends LocationRow {
   readonly amount_msat: Msat;
   readonly incoming_index: number | null;
   readonly incoming_id: number | null;
-  readonly charged_period: number | null;
+  readonly backing: Offer['backing'];
 }
 
 const locationOf = (row: LocationRow): HtlcLocation => ({ channelIndex: row.channel_index, id: BigInt(row.id) });

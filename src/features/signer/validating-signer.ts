@@ -10,6 +10,7 @@ import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
+import { FeeSource } from '../../bitcoin/sweep/fee-source.ts';
 import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -37,11 +38,16 @@ import { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import { claimIncoming } from './commitments.ts';
 import type { SignerContext } from './context.ts';
 import { ChannelDriver } from './driver.ts';
-import { sweepLimiter } from './enforcing.ts';
+import { SweepLimiter } from './enforcing.ts';
+import { Feerates } from './feerates.ts';
+import { Holdings } from './holdings.ts';
 import { Ledger } from './ledger.ts';
+import { moveWallet } from './lockout.ts';
+import { highestIndexAt } from './opening.ts';
+import { Openings } from './openings.ts';
 import { DESCRIPTOR_GAP } from './pairing.ts';
 import { RequestHandler } from './request-handler.ts';
-import { Rules, type Rule, type SignerPolicy } from './rules.ts';
+import { Rules, type SignerPolicy } from './rules.ts';
 import { SignerStore } from './store.ts';
 
 export interface ValidatingSignerOptions {
@@ -65,12 +71,13 @@ export interface ValidatingSignerOptions {
   /** Simulations use smaller values to save time. */
   readonly depths?: Pick<ChannelPolicy, 'reasonableDepth' | 'irrevocableDepth'>;
   readonly addressGap?: number;
-  /** See `Rules`. */
-  readonly removedRule?: Rule | undefined;
 }
 
 /** The same as in a node's wallet, which watches the signer's. */
 const WALLET_GAP = 100;
+
+/** Bitcoin nodes accept a block whose timestamp is this far ahead. */
+const BLOCK_TIME_ERROR_MS = 2 * 60 * 60_000;
 
 const ignore = (): void => {};
 
@@ -78,6 +85,8 @@ export class ValidatingSigner {
   readonly alarms: Alarms;
   readonly context: SignerContext;
   readonly feed: ChainFeed;
+  readonly limiter: SweepLimiter;
+  readonly holdings: Holdings = new Holdings(() => this.context);
   /** Called when the result of `status` may have changed. */
   onStatus: () => void = ignore;
   readonly #options: ValidatingSignerOptions;
@@ -109,7 +118,7 @@ export class ValidatingSigner {
       journalLimits,
     });
     atOnce(channels.load());
-    const rules = new Rules(options.removedRule);
+    const rules = new Rules();
     const height = (): number => feed.height;
     const isChainOld = (): boolean => options.isChainOld?.() === true;
     const ledger: Ledger = new Ledger({
@@ -165,7 +174,7 @@ export class ValidatingSigner {
       logger,
       schedule,
     });
-    const limit = sweepLimiter(() => this.context);
+    const limiter = (this.limiter = new SweepLimiter(() => this.context));
     this.#resolver = new OnchainResolver({
       chain,
       clock,
@@ -178,7 +187,7 @@ export class ValidatingSigner {
       hasFeeReserve: () => reserve.isFunded(),
       canRelayCommitment: () => true,
       sweeper: {
-        update: (request) => this.#sweeper.update(limit(request)),
+        update: (request) => this.#sweeper.update(limiter.limit(request)),
         status: (outpoint) => this.#sweeper.status(outpoint),
         takesBalance: (txid) => this.#sweeper.takesBalance(txid),
       },
@@ -193,6 +202,7 @@ export class ValidatingSigner {
     const now = (): number => clock.now();
     this.context = {
       keys,
+      chainName,
       chainHash,
       policy,
       channelPolicy,
@@ -203,6 +213,8 @@ export class ValidatingSigner {
       driver,
       wallet,
       reserve,
+      feerates: new Feerates(new FeeSource(chain, logger), store, dispatcher),
+      openings: new Openings(ledger, now),
       height,
       now,
       hasDiskSpace,
@@ -213,7 +225,11 @@ export class ValidatingSigner {
       logger,
       funding: this.#funding,
       tasks: this.#tasks,
-      onOpen: () => this.onStatus(),
+      holdings: this.holdings,
+      onChange: () => {
+        this.#moveWallet();
+        this.onStatus();
+      },
     };
     this.#handler = new RequestHandler(this.context, parts);
     this.#wire();
@@ -221,8 +237,8 @@ export class ValidatingSigner {
 
   /** Resolves when the signer has caught up with the chain, and may take requests. */
   async start(): Promise<void> {
-    const { channels, reserve } = this.context;
-    const { logger, onFatal } = this.#options;
+    const { channels } = this.context;
+    const { onFatal } = this.#options;
     await this.#begin();
     this.#restore([...channels.all()].map(({ index }) => index));
     await this.#follower.start({
@@ -235,10 +251,7 @@ export class ValidatingSigner {
       onCurrent: () => {
         this.#resolver.update();
         this.#funding.watch(this.feed.height);
-        void reserve
-          .update()
-          .catch((error: unknown) => logger.warn({ err: error }, 'could not check the fee reserve'))
-          .then(() => this.onStatus());
+        void this.#updateFees();
       },
       onEnd: onFatal,
     });
@@ -258,7 +271,7 @@ export class ValidatingSigner {
   }
 
   status(): Status {
-    const { ledger, store, channels, policy } = this.context;
+    const { ledger, store, channels, policy, feerates, reserve } = this.context;
     const { height, minCoverMsat, isReady } = ledger.terms;
     return {
       height,
@@ -269,6 +282,9 @@ export class ValidatingSigner {
       feeLimitMsat: toMsat(policy.dailyFeeLimitSat),
       remainingFeeMsat: ledger.remaining('fees'),
       remainingChannels: Number(ledger.remaining('channels')),
+      maxHtlcs: policy.maxHtlcs,
+      maxFeeratePerKw: feerates.capPerKw,
+      reserveFeeratePerKw: reserve.feeratePerKw,
       minCoverMsat,
       unreadyChannels: [...channels.all()].flatMap(({ index }) => (isReady(index) ? [] : index)),
       // The node watches the same wallet, and raises its own alarm about the fee reserve.
@@ -277,6 +293,30 @@ export class ValidatingSigner {
         .filter(({ code, isMild }) => !isMild && code !== 'fee_reserve_low')
         .slice(0, 20),
     };
+  }
+
+  async #updateFees(): Promise<void> {
+    const { feerates, reserve } = this.context;
+    const { estimatePerKw } = feerates;
+    await Promise.all([feerates.update(this.feed.height), reserve.update()]).catch((err: unknown) => {
+      if (!this.#tasks.isStopped) this.#options.logger.warn({ err }, 'could not update the fee estimates');
+    });
+    if (this.#tasks.isStopped) return;
+    // The sweeper's budgets follow the estimate.
+    if (feerates.estimatePerKw > estimatePerKw) this.#resolver.update();
+    this.#moveWallet();
+    this.onStatus();
+  }
+
+  #moveWallet(): void {
+    if (this.context.store.custody === 'serving') return;
+    this.#dispatcher.run((turn) => {
+      const transaction = moveWallet(this.context);
+      if (transaction === undefined) return;
+      const failed = (error: unknown): void =>
+        this.#options.logger.warn(`could not move the wallet yet, and tries again with each block: ${String(error)}`);
+      turn.afterCommit(() => void this.#funding.broadcast(transaction).catch(failed));
+    });
   }
 
   /** On the first start, notes where the signer begins to read the chain, and restores the channels of a backup. */
@@ -291,9 +331,13 @@ export class ValidatingSigner {
     const { height } = await patient.tip();
     const scanFromHeight = Math.min(plan?.scanFromHeight ?? Infinity, recovery?.scanFromHeight ?? Infinity, height + 1);
     const from = await patient.blockAt(Math.max(scanFromHeight - 1, 0));
+    // The clock of a restore may have been behind, and would then allow indexes whose secrets a thief knows.
+    const tipMs = recovery === undefined ? 0 : 1_000 * (await patient.blockTime(height));
+    const isBehind = store.firstIndex <= highestIndexAt(tipMs);
+    const firstIndex = isBehind ? highestIndexAt(tipMs + BLOCK_TIME_ERROR_MS) + 1 : store.firstIndex;
     if (recovery !== undefined) wallet.watchForRestore(this.#options.addressGap ?? RESTORE_GAP);
     await this.#dispatcher.inTurn((turn) => {
-      store.begin(from.height + 1);
+      store.begin(from.height + 1, firstIndex);
       channels.recover(plan?.restored.map(withoutAddresses) ?? [], chainHash, 0, turn);
       this.feed.rewindTo(from);
     });
@@ -314,7 +358,7 @@ export class ValidatingSigner {
       broadcastChannelTx: (transaction) => this.#funding.broadcastChannelTx(transaction),
       changed: (channel) => {
         this.#resolver.changed(channel);
-        if (channel.isEnded) this.#dispatcher.run(() => store.forgetChannel(channel.index));
+        if (channel.isEnded) this.#dispatcher.run(() => ledger.channelEnded(channel.index));
       },
     };
     // The interceptor keeps back all effects but the broadcasts.

@@ -213,11 +213,17 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     const toSelfDelay = toSelfDelays?.get(hexOf(channel.remoteNodeId));
     // If a `to_self_delay` is configured for this peer, put that value into the channel's policy. The journal's first
     // entry records the policy, and an audit checks the channel's terms against the recorded policy.
-    const policy = toSelfDelay === undefined ? usual : { ...usual, toSelfDelay };
+    const wanted = toSelfDelay === undefined ? usual : { ...usual, toSelfDelay };
+    const { maxHtlcs, maxFeeratePerKw = Infinity } = this.#startedWith?.world.interceptor?.limits?.() ?? {};
+    const policy =
+      maxHtlcs === undefined
+        ? wanted
+        : { ...wanted, maxAcceptedHtlcs: Math.min(wanted.maxAcceptedHtlcs, maxHtlcs), maxOfferedHtlcs: maxHtlcs };
     const channelIndex = this.#indexes.take();
     const keys = this.#indexes.keysOf(channelIndex);
     const data = newChannelData({
       ...channel,
+      feeratePerKw: Math.min(channel.feeratePerKw, maxFeeratePerKw),
       channelIndex,
       localNodeId: signer.node.nodeId,
       publicKeys: keys.channel.publicKeys,
@@ -332,7 +338,8 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
         if (refusal) return this.#outbox.put(channel, { type: 'htlcRefused', reference, ...refusal }, undefined, turn);
       }
       if (event.type === 'message' && event.message.type === 'revoke_and_ack') world.revoking(channel);
-      for (const { effect, bytes: message } of this.#send(channel, event, bytes))
+      const screened = world.interceptor?.screen?.(channel, event) ?? event;
+      for (const { effect, bytes: message } of this.#send(channel, screened, screened === event ? bytes : undefined))
         this.#outbox.put(channel, effect, message, turn);
     } catch (error) {
       throw this.#freeze(channel, error);

@@ -60,8 +60,12 @@ export interface ChannelEffectHandlers {
   changed(channel: LiveChannel, before: ChannelStateValue, htlcs: readonly HtlcChange[]): void;
 }
 
-/** Stands between the channels and their outbox. Both methods are called within the turn. */
+/** Stands between the channels and their outbox. All methods are called within the turn. */
 export interface ChannelInterceptor {
+  /** Returns the limits that a new channel must keep to, whatever the node's settings are. */
+  limits?(): { readonly maxHtlcs: number; readonly maxFeeratePerKw: number };
+  /** Returns the event that the channel is to get in place of this one. */
+  screen?(channel: LiveChannel, event: ExternalChannelEvent): ExternalChannelEvent;
   /** Returns why the channel must not offer this HTLC, if there is a reason. */
   refuseOffer?(
     channel: LiveChannel,

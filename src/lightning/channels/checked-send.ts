@@ -22,7 +22,8 @@ export function checkedSend(
 ): Outcome {
   if (event.type === 'removeHtlc' && event.removal.kind !== 'fulfilled')
     mustHold(world.failureViolation?.({ channelIndex: channel.index, id: event.id }));
-  const before = { data: channel.data, settledMsat: channel.htlcs.settledMsat };
+  const isUnsigned = event.type === 'signatureRefused';
+  const before = { data: channel.data, settledMsat: channel.htlcs.settledMsat, isUnsigned };
   const outcome = channel.send(event, wire, time);
   mustHold(brokenInvariant(before, channel, outcome.effects));
   return outcome;

@@ -93,6 +93,7 @@ export class FeeReserve {
   readonly #options: FeeReserveOptions;
   readonly #groups: ChannelRanking<ReserveGroup>;
   #feeratePerKw = MIN_FEERATE_PER_KW;
+  #floorPerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /** Non-zero only during `withNewChannels`. */
   #newChannels = 0;
@@ -112,6 +113,12 @@ export class FeeReserve {
 
   get feeratePerKw(): number {
     return this.#feeratePerKw;
+  }
+
+  /** Makes the reserve at least as large as a validating signer's, whose chain backend may estimate higher fees. */
+  assumeAtLeast(feeratePerKw: number): void {
+    this.#floorPerKw = Math.max(MIN_FEERATE_PER_KW, feeratePerKw);
+    this.#feeratePerKw = Math.max(this.#feeratePerKw, feeratePerKw);
   }
 
   get maxUnbackedSat(): Sat {
@@ -326,7 +333,7 @@ export class FeeReserve {
     if (this.#groups.count('needsReserve') > 0 || this.neededSat() > 0n) {
       // If the backend has no estimate, keep the previous value.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
-      this.#feeratePerKw = Math.max(MIN_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
+      this.#feeratePerKw = Math.max(this.#floorPerKw, estimate * FEERATE_MULTIPLE);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
     // Treat a shortfall in the fee reserve as a risk only if we see it at two consecutive blocks. An ordinary payment

@@ -25,6 +25,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   waking: async () => (await import('../../../machines/waking/waking.machine.ts')).wakingMachine,
   role: async () => (await import('../../../machines/failover/role.machine.ts')).roleMachine,
   'signer-link': async () => (await import('../../../machines/signer/link.machine.ts')).signerLinkMachine,
+  'signer-custody': async () => (await import('../../../machines/signer/custody.machine.ts')).custodyMachine,
   'peer-copy': async () => (await import('../../../machines/backup/peer-storage.machine.ts')).peerStorageMachine,
   'bitcoin-peer': async () => (await import('../../../machines/light/bitcoin-peer.machine.ts')).bitcoinPeerMachine,
   'light-chain': async () => (await import('../../../machines/light/light-chain.machine.ts')).lightChainMachine,

@@ -17,6 +17,7 @@ export const chartTitles = {
   waking: 'Startup and wake from sleep',
   role: 'Role of a machine in failover',
   'signer-link': 'Connection to a validating signer',
+  'signer-custody': 'Lockout of a validating signer',
   'peer-copy': 'Peer storage backup',
   doubt: 'Unverified channel state',
   'bitcoin-peer': 'Bitcoin peer of a light node',

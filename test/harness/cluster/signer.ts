@@ -8,7 +8,7 @@ import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import type { ManagedProcess, ProcessGroup } from '../../../src/devnet/cluster/process.ts';
 import { programPath } from '../../../src/devnet/cluster/programs.ts';
 import { waitUntil } from '../../../src/devnet/cluster/wait.ts';
-import { askSigner } from '../../../src/features/signer/commands/owner.ts';
+import { askSigner } from '../../../src/features/signer/commands/ask.ts';
 import type { SignerReport } from '../../../src/features/signer/report.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
 import { account } from '../cold/cold-wallet.ts';

@@ -147,7 +147,7 @@ export class Bench {
     const limits = {
       maxHtlcValueInFlightMsat: MAX_MSAT,
       htlcMinimumMsat: 1n,
-      maxAcceptedHtlcs: 483,
+      maxAcceptedHtlcs: this.signer.policy.maxHtlcs,
       channelReserveSatoshis: 1_000n,
     };
     const theirs = { ...limits, ...own.publicKeys, dustLimitSatoshis: 1_000n, toSelfDelay: OUR_DELAY, ...remote };

@@ -10,7 +10,7 @@ import { RemoteKeys } from '../../../features/signer/node/keys.ts';
 import { withRemoteSigner } from '../../../features/signer/node/options.ts';
 import { highestIndexAt } from '../../../features/signer/opening.ts';
 import { DESCRIPTOR_GAP, pairingOf, staticKeyOf } from '../../../features/signer/pairing.ts';
-import { defaultSignerPolicy, type Rule, type SignerPolicy } from '../../../features/signer/rules.ts';
+import { defaultSignerPolicy, type SignerPolicy } from '../../../features/signer/rules.ts';
 import { serveSigner } from '../../../features/signer/server.ts';
 import { SignerStore } from '../../../features/signer/store.ts';
 import { ValidatingSigner, type ValidatingSignerOptions } from '../../../features/signer/validating-signer.ts';
@@ -28,6 +28,7 @@ export const MESH_SIGNER_POLICY: SignerPolicy = {
   dailyFeeLimitSat: 10_000_000n,
   dailyChannels: 1_000,
   maxForwardsSat: 1_000_000_000n,
+  maxHtlcs: 483,
   minToSelfDelay: 1,
   minDepth: MESH_POLICY.minimumDepth,
 };
@@ -40,7 +41,8 @@ export const descriptorOf = (name: string): string =>
 export class MeshSigner extends MeshProgram<ValidatingSigner> {
   /** The next process has these. */
   policy: SignerPolicy = MESH_SIGNER_POLICY;
-  removedRule: Rule | undefined;
+  /** Sees each process's signer before it starts. */
+  prepare: (signer: ValidatingSigner) => void = () => {};
   channelPolicy = (): ChannelPolicy => MESH_POLICY;
   readonly descriptor: string;
   readonly address: { readonly type: 'dns'; readonly host: string; readonly port: number };
@@ -114,8 +116,8 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
       recovery: this.#recovery,
       depths: { reasonableDepth: reasonableDepth - 1, irrevocableDepth },
       addressGap: 8,
-      removedRule: this.removedRule,
     });
+    this.prepare(signer);
     const key = staticKeyOf(keyTree(this.#seed, false).signerKey());
     const serving = {
       transport: this.world.towers.transport(process),

@@ -18,6 +18,8 @@ import { signerFolder } from '../../../daemon/signer/files.ts';
 import { expectNoSigner, makeSigner } from '../../../daemon/signer/make-signer.ts';
 import { checkSignerSettings, SETTINGS_FILE } from '../../../daemon/signer/settings.ts';
 import { birthdayOf, birthHeightOn } from '../../../lightning/backup/birthday.ts';
+import { feerateCapAt, maxHtlcsOf, maxLossOf } from '../max-loss.ts';
+import { maxLossText } from './max-loss-text.ts';
 
 const EXAMPLE =
   'runnel signer init --network signet --descriptor "wpkh(tpubDC…/0/*)" --no-passphrase --words-out words.txt';
@@ -50,14 +52,16 @@ export async function initSigner(call: Parameters<LocalVerb['run']>[0]): Promise
   const birthHeight = network === 'main' ? birthHeightOn(network) : undefined;
   const mnemonic = written?.words ?? (await newWords(wordsFile === undefined ? person : undefined, birthHeight));
   const restored = written && { backup };
-  const nodeId = hexOf(
-    uninterrupted(() => makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, restored })),
-  );
+  const made = uninterrupted(() => makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, restored }));
+  const nodeId = hexOf(made.nodeId);
+  const sizes = made.channels.map((channel) => ({ numHtlcs: maxHtlcsOf(channel), feeratePerKw: feerateCapAt(0) }));
+  const maxLoss = maxLossOf(settings, sizes);
   const [settingsFile, pairingFile] = [join(folder, SETTINGS_FILE), join(folder, PAIRING_FILE)];
-  if (call.json) return out(`${json({ nodeId, network, settingsFile, pairingFile, wordsFile })}\n`);
+  if (call.json) return out(`${json({ nodeId, network, settingsFile, pairingFile, wordsFile, maxLoss })}\n`);
   const facts = list({
     'node id': nodeId,
     policy: `${settingsFile}: payments may cost ${formatSat(settings.dailyLimitSat)} a day`,
+    'a thief costs': maxLossText(maxLoss, sizes.length),
     seed: `${join(folder, 'seed')}, ${passphrase === undefined ? 'not encrypted' : 'encrypted'}`,
     'its 24 words': wordsFile && `${wordsFile}: write them down, and delete this file`,
   });

@@ -1,6 +1,7 @@
 import { nextSignerLink, signerLinkIs } from '../../../../machines/signer/link.machine.ts';
 import type { SignerLinkEvent, SignerLinkState } from '../../../../machines/signer/link.machine.ts';
 import type { StaticKey } from '../../../../protocols/noise/handshake.ts';
+import { decodeGreeting, encodeGreeting, LINK_VERSION, versionFault } from '../../../../protocols/signer/greeting.ts';
 import {
   batchOf,
   frameJoiner,
@@ -11,7 +12,7 @@ import {
   reply,
   request,
 } from '../../../../protocols/signer/messages.ts';
-import type { Answer, Reply, Request, Status } from '../../../../protocols/signer/messages.ts';
+import type { Answer, Approval, Reply, Request, Status } from '../../../../protocols/signer/messages.ts';
 import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
 import { decode, encode } from '../../../../protocols/wire/codec.ts';
 import { backoff, type Tasks } from '../../../common/runtime/tasks.ts';
@@ -22,8 +23,10 @@ export type Refused = Extract<Answer, { readonly type: 'refused' }>;
 
 /** A request that the signer has not accepted yet. */
 export interface Pending {
-  readonly request: Request;
-  readonly bytes: Uint8Array;
+  request: Request;
+  bytes: Uint8Array;
+  /** True while the node takes updates out of a refused request. The signer must not accept the request meanwhile. */
+  isHeld?: boolean;
   /** Set once the signer has accepted the request, or the node has dropped it. */
   result?: Uint8Array;
   isDropped?: boolean;
@@ -58,6 +61,10 @@ const HEARTBEAT_MS = 5_000;
 const ANSWER_TIMEOUT_MS = 20_000;
 const FIRST_RETRY_MS = 100;
 const LONGEST_RETRY_MS = 2_000;
+const LOCKED_OUT = 'its owner has locked this node out for good, with `runnel signer lockout`';
+/** Version 1 of the link takes the greeting for an invalid batch, and disconnects. */
+const NO_GREETING =
+  'if the signer is older than this node, upgrade it, and otherwise check that signer.pairing is its own';
 const NO_RESULT = new Uint8Array();
 
 const channelOf = ({ request: asked }: Pending): number | undefined =>
@@ -74,6 +81,7 @@ export class SignerLink {
   status: Status | undefined;
   remainingMsat = 0n;
   remainingCoverMsat = 0n;
+  approvals: readonly Approval[] = [];
   /** The latest refusal in each channel that waits. */
   readonly refusals = new Map<number, Refused>();
   readonly #options: SignerLinkOptions;
@@ -122,6 +130,14 @@ export class SignerLink {
     this.#tidy();
   }
 
+  /** Sends a held request again, with the requests of its channel that waited behind it. */
+  resume(pending: Pending): void {
+    pending.isHeld = false;
+    this.refusals.delete(channelOf(pending) ?? -1);
+    this.#tidy();
+    this.#pump();
+  }
+
   dropChannel(channelIndex: number): void {
     this.drop((pending) => channelOf(pending) === channelIndex);
   }
@@ -132,12 +148,19 @@ export class SignerLink {
       await transport.dial(address, key, tasks.signal, (connection) => {
         const join = frameJoiner();
         this.#connection = connection;
+        let isGreeted = false;
+        let fault: string | undefined;
         return {
           onMessage: (frame) => {
             const message = join(frame);
-            if (message !== undefined) this.#hear(decode(reply, message));
+            if (message === undefined || fault !== undefined) return;
+            if (isGreeted) return this.#hear(decode(reply, message));
+            isGreeted = true;
+            const { version, isLockedOut } = decodeGreeting(message);
+            fault = versionFault(version, LINK_VERSION) ?? (isLockedOut ? LOCKED_OUT : undefined);
+            if (fault !== undefined) void connection.close();
           },
-          onEnd: (reason) => this.#lose(reason),
+          onEnd: (reason) => this.#lose(fault ?? (isGreeted ? reason : `${reason}; ${NO_GREETING}`)),
         };
       });
     } catch (error) {
@@ -145,6 +168,7 @@ export class SignerLink {
     }
     if (tasks.isStopped) return this.stop();
     if (this.#connection === undefined) return;
+    this.#connection.send(framesOf(encodeGreeting()));
     this.#tell({ type: 'connected' });
     this.#send([hello()]);
   }
@@ -170,8 +194,10 @@ export class SignerLink {
     const isHeartbeat = this.#isHeartbeatDue;
     const due: Pending[] = [];
     let size = 2;
+    const held = new Set<number | undefined>();
     for (const pending of this.#queue) {
-      if (!isHeartbeat && this.refusals.has(channelOf(pending) ?? -1)) continue;
+      if (pending.isHeld === true) held.add(channelOf(pending));
+      if (held.has(channelOf(pending)) || (!isHeartbeat && this.refusals.has(channelOf(pending) ?? -1))) continue;
       size += pending.bytes.length;
       if (size > MAX_MESSAGE_BYTES || due.length === MAX_REQUESTS) break;
       due.push(pending);
@@ -192,9 +218,10 @@ export class SignerLink {
     this.#connection?.send(framesOf(batchOf(pending.map(({ bytes }) => bytes))));
   }
 
-  #hear({ answers, remainingMsat, remainingCoverMsat, status }: Reply): void {
+  #hear({ answers, remainingMsat, remainingCoverMsat, approvals, status }: Reply): void {
     this.remainingMsat = remainingMsat;
     this.remainingCoverMsat = remainingCoverMsat;
+    this.approvals = approvals;
     this.status = status ?? this.status;
     // A new block may have removed the reason for a refusal.
     if (answers === undefined) this.#isHeartbeatDue ||= this.refusals.size > 0;

@@ -2,12 +2,18 @@ import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
-import { isOrdered, request as requestCodec, type Request } from '../../../../protocols/signer/messages.ts';
+import {
+  isOrdered,
+  request as requestCodec,
+  type Request,
+  type RequestOf,
+} from '../../../../protocols/signer/messages.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { decode } from '../../../../protocols/wire/codec.ts';
+import { decode, encode } from '../../../../protocols/wire/codec.ts';
 import type { CoreParts } from '../../../api/core-parts.ts';
 import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { refusesOffers } from '../rules.ts';
 import { pendingOf, type Pending, type Refused, type SignerLink } from './link.ts';
 import type { OfferForecast } from './offers.ts';
 import { noticesOf, preimagesOf, requestFor } from './requests.ts';
@@ -41,6 +47,8 @@ export class SignerOutbox {
   readonly #ofConnection = new WeakSet<Pending>();
   #turn = new Map<number, Step>();
   #turnRequests: Pending[] = [];
+  /** The refused commitments that this turn has changed, each with what remains of it. */
+  #withdrawn = new Map<Pending, Request | undefined>();
   #settledRows: number[] = [];
   #nextRowId = 0;
 
@@ -69,6 +77,7 @@ export class SignerOutbox {
     // A warning must leave before the disconnect that follows it, which cancels the messages that it overtakes.
     const passes = effects.some(({ effect }) => effect.type === 'disconnect');
     if (passes || event.type === 'disconnected') this.#disconnected(channelIndex);
+    if (event.type === 'signatureRefused' && passes) this.#noteWithdrawal(channel, event.number);
     const passed: Effects[number][] = [];
     for (const each of effects) {
       const { effect, bytes } = each;
@@ -114,6 +123,11 @@ export class SignerOutbox {
   persist(): void {
     const { database } = this.#node.options;
     for (const id of this.#settledRows) database.run('DELETE FROM signer_requests WHERE id = ?', id);
+    for (const [pending, rest] of this.#withdrawn) {
+      const id = this.#rowIds.get(pending);
+      if (rest === undefined) database.run('DELETE FROM signer_requests WHERE id = ?', id);
+      else database.run('UPDATE signer_requests SET request = ? WHERE id = ?', encode(requestCodec, rest), id);
+    }
     for (const pending of this.#turnRequests) {
       const id = this.#rowIds.get(pending);
       if (id !== undefined) database.run('INSERT INTO signer_requests VALUES (?, ?)', id, pending.bytes);
@@ -126,6 +140,10 @@ export class SignerOutbox {
     for (const [channelIndex, step] of this.#turn)
       this.#steps.set(channelIndex, [...(this.#steps.get(channelIndex) ?? []), step]);
     this.#settledRows = [];
+    for (const [pending, rest] of this.#withdrawn) {
+      if (rest === undefined) this.#link.drop((each) => each === pending);
+      else Object.assign(pending, { request: rest, bytes: encode(requestCodec, rest) });
+    }
     this.reset();
     return requests;
   }
@@ -133,6 +151,33 @@ export class SignerOutbox {
   reset(): void {
     this.#turn = new Map();
     this.#turnRequests = [];
+    this.#withdrawn = new Map();
+  }
+
+  /**
+   * Has the channel take its HTLCs and its feerate out of a refused commitment, so that the refusal costs only those
+   * payments. Until that is on disk, a restart repeats the whole request.
+   */
+  #withdraw(pending: Pending, { channelIndex, number }: RequestOf<'sign'>): void {
+    const { request } = pending;
+    pending.isHeld = true;
+    const end = (): void => {
+      if (pending.result !== undefined || pending.request !== request) this.#link.resume(pending);
+      else pending.isHeld = false;
+    };
+    this.#node.dispatcher
+      .inTurn((turn) => turn.dispatch({ to: 'channel', channelIndex, event: { type: 'signatureRefused', number } }))
+      .then(end, end);
+  }
+
+  /** The rest of the commitment keeps its place in the queue, since the later requests build on it. */
+  #noteWithdrawal({ index, data }: LiveChannel, number: number): void {
+    for (const pending of this.#link.queued) {
+      const { request, isHeld } = pending;
+      if (request.type !== 'sign' || request.channelIndex !== index || isHeld !== true) continue;
+      const rest = { ...request, updates: { ...request.updates, feeratePerKw: undefined, adds: [] } };
+      this.#withdrawn.set(pending, data.remoteCommitmentNumber === number ? rest : undefined);
+    }
   }
 
   #note(channel: LiveChannel, effect: ChannelEffect): void {
@@ -165,13 +210,19 @@ export class SignerOutbox {
     const { channels, dispatcher, funding } = this.#node;
     const channelIndex = 'channelIndex' in request ? request.channelIndex : -1;
     const tell = (event: ExternalChannelEvent): void => dispatcher.submit({ to: 'channel', channelIndex, event });
-    return pendingOf(request, {
+    const pending = pendingOf(request, {
       onDone: (result) => {
         if (request.type === 'forceClose') this.#link.dropChannel(channelIndex);
         if (request.type === 'close' && request.remoteSignature !== undefined)
           funding.broadcastChannelTx(Transaction.fromBuffer(result));
       },
       onRefused: (refusal) => {
+        const asked = pending.request;
+        if (asked.type === 'sign' && hasOffers(asked) && refusesOffers(refusal.rule) && this.#rowIds.has(pending)) {
+          this.#onRefused(channelIndex, refusal, false);
+          this.#withdraw(pending, asked);
+          return false;
+        }
         const endsChannel = request.type === 'open' || refusal.rule === 'channel_closed';
         this.#onRefused(channelIndex, refusal, !endsChannel && isOrdered(request));
         if (!endsChannel) return false;
@@ -183,6 +234,7 @@ export class SignerOutbox {
         return true;
       },
     });
+    return pending;
   }
 
   #step({ index, nodeId }: LiveChannel): Step {
@@ -209,6 +261,9 @@ export class SignerOutbox {
     if (needless.size > 0) this.#link.drop((each) => needless.has(each));
   }
 }
+
+const hasOffers = ({ updates }: RequestOf<'sign'>): boolean =>
+  updates.adds.length > 0 || updates.feeratePerKw !== undefined;
 
 /** Returns false for a request that repeats a message, or that the statechart would repeat. */
 function changesSigner(request: Request, before: ChannelData, after: ChannelData): boolean {

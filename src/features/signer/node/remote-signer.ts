@@ -2,9 +2,10 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/channel/events.ts';
 import { isForceable } from '../../../../machines/channel/lifecycle.ts';
+import { highestPendingFeerate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { toHostPort } from '../../../../protocols/gossip/node-address.ts';
 import { MAX_POINTS, standings, type Standing } from '../../../../protocols/signer/messages.ts';
-import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
+import { sumOf, toMsat, toSatFloor } from '../../../../protocols/units.ts';
 import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
 import { decodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
@@ -18,6 +19,8 @@ import { nameOf } from '../../../lightning/chain/onchain-resolver.ts';
 import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { TowerTransport } from '../../../lightning/network/tower-transport.ts';
+import { feerateCapAt } from '../max-loss.ts';
+import { defaultSignerPolicy } from '../rules.ts';
 import { withinSignerLimits } from './api-limits.ts';
 import type { RemoteKeys } from './keys.ts';
 import { pendingOf, SignerLink, type Pending, type Refused } from './link.ts';
@@ -30,6 +33,8 @@ const SPARE_CHANNELS = 24;
 const SPARE_POINTS = 8;
 /** The node fetches more points when it has fewer than this many ahead. A `revoke_and_ack` needs the one after next. */
 const MIN_POINTS_AHEAD = 6;
+/** The signer signs no transaction of the wallet if it is more blocks behind. */
+const MAX_LAG = 2;
 /** A restart of the signer takes less, and raises no alarm. */
 const PATIENCE_MS = 10_000;
 /** An alarm about the limit, or about a refusal that blocks no channel, stays for this long. */
@@ -96,16 +101,50 @@ export class LinkedSigner implements RemoteSigner {
     this.#link.stop();
   }
 
-  refuseOffer({ index }: LiveChannel, add: AddHtlcCommand): OfferRefusal | undefined {
-    return this.#noting(this.#forecast.check(index, add));
+  limits(): { readonly maxHtlcs: number; readonly maxFeeratePerKw: number } {
+    return this.#link.status ?? { maxHtlcs: defaultSignerPolicy.maxHtlcs, maxFeeratePerKw: feerateCapAt(0) };
   }
 
-  refusePayment(amountMsat: Msat): OfferRefusal | undefined {
-    return this.#noting(this.#forecast.refusalOf(amountMsat));
+  /** Keeps a feerate out of the channel that the signer would refuse, since we could not take back the peer's. */
+  screen({ data }: LiveChannel, event: ExternalChannelEvent): ExternalChannelEvent {
+    const update = event.type === 'message' ? event.message : event;
+    if (update.type !== 'setFeerate' && update.type !== 'update_fee') return event;
+    const { feeratePerKw } = update;
+    const maxFeeratePerKw = Math.max(this.limits().maxFeeratePerKw, highestPendingFeerate(data));
+    if (feeratePerKw <= maxFeeratePerKw) return event;
+    return update.type === 'setFeerate'
+      ? { type: 'setFeerate', feeratePerKw: maxFeeratePerKw }
+      : { type: 'feerateRefused', feeratePerKw, maxFeeratePerKw };
   }
 
-  refuseChannels(count: number): string | undefined {
+  refuseOffer(channel: LiveChannel, add: AddHtlcCommand): OfferRefusal | undefined {
+    return this.#noting(this.#forecast.check(channel, add));
+  }
+
+  refusePayment({
+    amountMsat,
+    paymentHash,
+  }: Pick<AddHtlcCommand, 'amountMsat' | 'paymentHash'>): OfferRefusal | undefined {
+    const isApproved = this.#forecast.isApproved({ kind: 'payment', subject: paymentHash, amountMsat });
+    return this.#noting(this.#forecast.refusalOf(isApproved ? 0n : amountMsat));
+  }
+
+  refuseWithdrawal({ outs }: Transaction): OfferRefusal | undefined {
+    const { wallet } = this.#node;
+    const isFree = ({ script, value }: (typeof outs)[number]): boolean =>
+      wallet.owns(script) ||
+      wallet.cold.owns(script) ||
+      this.#forecast.isApproved({ kind: 'withdrawal', subject: script, amountMsat: toMsat(value) });
+    const paidMsat = toMsat(sumOf(outs.filter((output) => !isFree(output)).map(({ value }) => value)));
+    return this.#link.signs ? this.#noting(this.#forecast.refusalOf(paidMsat, 'the withdrawal')) : undefined;
+  }
+
+  refuseChannels(count: number, peersFeeratePerKw?: number): string | undefined {
     if (!this.#link.signs) return "the node's signer is unreachable: try again later";
+    const { maxFeeratePerKw } = this.limits();
+    if (peersFeeratePerKw === undefined && this.#lag > MAX_LAG) return this.#lagText;
+    if ((peersFeeratePerKw ?? 0) > maxFeeratePerKw)
+      return `expected a feerate of at most ${maxFeeratePerKw} sat/kw, got ${peersFeeratePerKw}`;
     const hasKeys =
       this.#keys.hasSpare(this.#node.channels.nextIndex) &&
       this.#keys.hasSpare(this.#node.channels.nextIndex + count - 1);
@@ -126,11 +165,12 @@ export class LinkedSigner implements RemoteSigner {
   /** Resolves when the signer has signed a transaction of the wallet. The signer broadcasts it. */
   async spend(transaction: Transaction): Promise<void> {
     // The signer has another chain backend, and may not have seen the block with the inputs yet.
-    const isBehind = (): boolean => this.#link.signs && (this.#link.status?.height ?? 0) < this.#node.feed.height;
+    const isBehind = (): boolean => this.#link.signs && this.#lag > 0;
     for (let waitedMs = 0; isBehind() && waitedMs < PATIENCE_MS; waitedMs += 50) await this.#tasks.sleep(50);
     const txid = transaction.getId();
     const unreachable = (): Error => new ChainUnavailableError(`the signer is unreachable: ${this.#link.problem}`);
     if (!this.#link.signs) throw unreachable();
+    if (this.#lag > MAX_LAG) throw new ChainUnavailableError(this.#lagText);
     return new Promise((resolve, reject) => {
       const onRefused = (refusal: Refused): boolean => {
         this.#refused(undefined, refusal);
@@ -182,6 +222,14 @@ export class LinkedSigner implements RemoteSigner {
   reset(): void {
     this.#forecast.reset();
     this.#outbox.reset();
+  }
+
+  get #lag(): number {
+    return this.#node.feed.height - (this.#link.status?.height ?? 0);
+  }
+
+  get #lagText(): string {
+    return `the node's signer is ${this.#lag} blocks behind: check its bitcoind, and try again`;
   }
 
   /** Compares the two sides' channels, each time that the node has reached its signer. */
@@ -248,6 +296,7 @@ export class LinkedSigner implements RemoteSigner {
     const { alarms, channels } = this.#node;
     const { state, signs, status, refusals } = this.#link;
     this.#outbox.release();
+    if (status !== undefined) this.#node.reserve.assumeAtLeast(status.reserveFeeratePerKw);
     if (signs) this.#reached.resolve();
     if (signs || state === 'unreachable') this.#tried.resolve();
     if (signs) {

@@ -28,7 +28,7 @@ export interface ChannelAccepterOptions {
   /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
   /** Returns why the node's validating signer has no keys for this many new channels, if there is a reason. */
-  readonly refuseChannels?: (count: number) => string | undefined;
+  readonly refuseChannels?: (count: number, feeratePerKw?: number) => string | undefined;
   readonly newAlias: () => bigint;
   readonly maxUnfunded?: Readonly<typeof MAX_UNFUNDED> | undefined;
   /** The peers from which we accept zero-conf channels. */
@@ -95,7 +95,7 @@ export class ChannelAccepter {
       ? OVER_RISK
       : (this.#protocolRefusal(nodeId, received) ??
         typeRefusal(message, isTrusted, () => this.#options.zeroFeeRefusal(nodeId)) ??
-        this.#options.refuseChannels?.(1) ??
+        this.#options.refuseChannels?.(1, message.feeratePerKw) ??
         this.#refusal(nodeId, temporaryChannelId, turn));
     if (refusal !== undefined) {
       const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });

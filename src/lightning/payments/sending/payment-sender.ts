@@ -88,7 +88,7 @@ export class PaymentSender {
     const payment = this.#create(plan);
     if (payment === undefined) return;
     this.budgets.check(payment);
-    const refusal = this.#options.refusePayment?.(payment.actor.data.amountMsat);
+    const refusal = this.#options.refusePayment?.(payment.actor.data);
     if (refusal !== undefined) throw new RunnelError(refusal.code, refusal.reason);
     if (purchase !== undefined) {
       this.budgets.checkPurchase(payment, purchase);

@@ -17,7 +17,10 @@ export interface PaymentSenderOptions extends RouteSources {
   readonly lockedSince: BudgetsOptions['lockedSince'];
   /** Returns why the node's validating signer would not sign a payment of this amount, if there is a reason. */
   readonly refusePayment?:
-    | ((amountMsat: Msat) => { readonly code: string; readonly reason: string } | undefined)
+    | ((payment: {
+        readonly amountMsat: Msat;
+        readonly paymentHash: Uint8Array;
+      }) => { readonly code: string; readonly reason: string } | undefined)
     | undefined;
   readonly currentTurn: CurrentTurn;
   readonly randomBytes: RandomBytes;

@@ -46,6 +46,10 @@ export function causeOf(scene: Scene): string | undefined {
       return 'the channel was restored from a backup';
     case 'outdated':
       return 'a watchtower or the peer knew a later channel state than this node had stored';
+    case 'signatureRefused':
+      return "this node's signer refused the HTLCs or the feerate that this node had proposed";
+    case 'feerateRefused':
+      return `${peer} proposed a higher feerate than this node's signer allows`;
     case 'connected':
       return `${peer} connected`;
     case 'disconnected':
