@@ -73,7 +73,7 @@ describe('a thief on the node', () => {
   });
 
   it('cannot burn the wallet through padded channels beyond daily_channels', async () => {
-    const bench = await Bench.start({ dailyChannels: 0, maxForwardsSat: 0n });
+    const bench = await Bench.start({ dailyChannels: 0, maxForwardsSat: 0n, maxHtlcs: 483 });
     for (let count = 0; count < 4; count++) await paddedBait(bench);
     await bench.mine(3);
 
@@ -81,7 +81,7 @@ describe('a thief on the node', () => {
   });
 
   it('cannot take a covered forward by having the sweeper burn the fee reserve first', async () => {
-    const { bench, ours, theirs } = await Bench.withChannels();
+    const { bench, ours, theirs } = await Bench.withChannels({ maxHtlcs: 483 });
     // A withdrawal to the owner's descriptor is free, so the thief decides what the wallet keeps.
     const reserveSat = 440_000n;
     const amountSat = bench.context.wallet.availableForFeesSat() - reserveSat;
@@ -104,8 +104,12 @@ describe('a thief on the node', () => {
 
   it('costs the owner at most max_commitment_fee_sat by a revoked commitment of a channel that the peer has opened', async () => {
     const bench = await Bench.start();
-    const ours = await bench.open({ by: 'node' }, 0);
+    const ours = await bench.open({ by: 'node' }, 1);
+    bench.mesh.chain.estimator = () => 125_000;
+    await bench.mine(2);
     const theirs = await bench.open({ by: 'peer', feeratePerKw: 250_000 });
+    bench.mesh.chain.estimator = () => 1_000;
+    await bench.mine(2);
     // The thief keeps its first commitment, whose fee is 281,000 sat, and moves its balance to our side.
     await bench.update(theirs, 'peer', { feeratePerKw: 253 });
     await bench.forward(theirs, ours, 990_000n);

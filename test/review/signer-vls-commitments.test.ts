@@ -207,7 +207,9 @@ describe('the form of a commitment', () => {
 
 describe('the contents of a commitment', () => {
   it('policy-commitment-fee-range: refuses a fee above the policy, and a feerate below the relay minimum', async () => {
-    const { bench, ours, theirs } = await Bench.withChannels({ maxCommitmentFeeSat: 30_000n });
+    const { bench, ours, theirs } = await Bench.withChannels({ maxCommitmentFeeSat: 30_000n, maxHtlcs: 483 });
+    bench.mesh.chain.estimator = () => 15_000;
+    await bench.mine(2);
 
     expect(await bench.begin(bench.draft({ by: 'node', feeratePerKw: 30_000 }))).toBe('commitment_fee');
     expect(await bench.update(ours, 'node', { feeratePerKw: 30_000 })).toBe('commitment_fee');
@@ -218,7 +220,7 @@ describe('the contents of a commitment', () => {
   });
 
   it('policy-commitment-htlc-count-limit: refuses a 484th HTLC, and terms that would allow it', async () => {
-    const { bench, ours, theirs } = await Bench.withChannels();
+    const { bench, ours, theirs } = await Bench.withChannels({ maxHtlcs: 483 });
     const many = Array.from({ length: 483 }, () => bench.htlc(1n));
 
     for (const [index, by] of [[ours, 'node'] as const, [theirs, 'peer'] as const]) {
@@ -226,8 +228,8 @@ describe('the contents of a commitment', () => {
       expect(await bench.offer(index, by, [bench.htlc(1n)])).toBe('channel_state');
       expect(bench.reason).toContain('483');
     }
-    for (const side of ['local', 'remote'])
-      expect(await bench.begin(bench.draft({ by: 'peer', [side]: { maxAcceptedHtlcs: 484 } }))).toBe('channel_state');
+    expect(await bench.begin(bench.draft({ by: 'peer', local: { maxAcceptedHtlcs: 484 } }))).toBe('channel_state');
+    expect(await bench.begin(bench.draft({ by: 'peer', remote: { maxAcceptedHtlcs: 484 } }))).toBe('htlc_limit');
   });
 
   it('policy-commitment-previous-revoked: signs no third commitment, and refuses a false secret', async () => {

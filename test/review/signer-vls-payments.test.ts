@@ -176,8 +176,10 @@ describe('a payment', () => {
 
   it('policy-commitment-payment-velocity: counts for 24 hours, across a restart', async () => {
     const { bench, ours } = await Bench.withChannels();
-    const pay = () => bench.offer(ours, 'node', [bench.htlc(60_000n)]);
+    const htlc = bench.htlc(60_000n);
+    const pay = () => bench.offer(ours, 'node', [htlc]);
     expect(await pay()).toBe('done');
+    await bench.update(ours, 'peer', { removals: [{ id: 0n, paymentPreimage: bench.preimageOf(htlc) }] });
     bench.signer.crash();
     await bench.thief.requester.revive();
     bench.listen();

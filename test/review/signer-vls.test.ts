@@ -181,7 +181,7 @@ describe('a transaction of the wallet', () => {
     const asked = Object.assign(bench.walletPayment([]), { version: 3 });
     for (const input of asked.ins) input.sequence = 0xffff;
 
-    expect(await bench.spend(Object.assign(asked.clone(), { locktime: 500_000_000 }))).toBe('malformed');
+    expect(await bench.spend(Object.assign(asked.clone(), { locktime: 500_000_000 }))).toBe('signer_behind');
     expect(await bench.spend(asked)).toBe('done');
     expect(bench.thief.blocks.mempool).toMatchObject([{ version: 2, ins: [{ sequence: 0xfffffffd }] }]);
   });

@@ -1,47 +1,20 @@
 // @module-tag long
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { hasFeature } from '../../protocols/wire/features.ts';
 import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
-import { Mesh, type MeshOptions } from '../../src/devnet/testing/simulated/mesh.ts';
-import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
-import { MeshSigner } from '../../src/devnet/testing/simulated/validating-signer.ts';
-import type { SignerPolicy } from '../../src/features/signer/rules.ts';
-import { channelOf, mineUntil, quiet, usable } from '../harness/endings/endings.ts';
+import type { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
+import { channelOf, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { copyCommitment } from '../harness/endings/revoked.ts';
 import { apiOf, balanceOf, paid } from '../harness/offers/offer-mesh.ts';
+import { signerLine, STRANGER } from '../harness/signer/line.ts';
 
-const STRANGER = 'bcrt1qqurswpc8qurswpc8qurswpc8qurswpc8dxm0gk';
 let mesh: Mesh;
-afterEach(() => mesh.end());
 
-/** alice → bob → carol, with 1,000,000 sat in each channel. Only bob has a signer, and has 400,000 sat with alice. */
-async function line(policy: Partial<SignerPolicy> = {}, options: Partial<MeshOptions> = {}) {
-  let signer!: MeshSigner;
-  const all = { seed: 'signer', nodes: ['alice', 'bob', 'carol'], policyOf: () => ({ toSelfDelay: 12 }), ...options };
-  mesh = await Mesh.create(all, (made) => void (signer = MeshSigner.of(made, made.named('bob'), policy)));
-  const [alice, bob, carol] = mesh.nodes as [MeshNode, MeshNode, MeshNode];
-  await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n, { pushMsat: 400_000_000n }));
-  await mesh.outcome(mesh.openChannel(bob, carol, 1_000_000n));
-  await quiet(mesh);
-  await mesh.mine(6);
-  await usable(mesh);
-  await mesh.runFor(10_000);
-  const pay = async (from: MeshNode, to: MeshNode, sat: bigint) => {
-    const { invoice } = await apiOf(mesh, to).invoice({ amountMsat: sat * 1_000n, description: 'a test' });
-    const payment = await paid(mesh, from, { invoice });
-    await quiet(mesh);
-    return payment;
-  };
-  const scripts = new Set(signer.ownerScripts().map(hexOf));
-  const ownerSat = (): bigint =>
-    mesh.chain.confirmed
-      .flatMap(({ transaction }) => transaction.outs)
-      .reduce((sum, { script, value }) => sum + (scripts.has(hexOf(script)) ? value : 0n), 0n);
-  const swept = () =>
-    mineUntil(mesh, 'the signer has no channel', () => [...signer.signer.context.channels.all()].length === 0);
-  const alarms = async () => (await apiOf(mesh, bob).getinfo({})).alarms;
-  return { alice, bob, carol, signer, pay, ownerSat, swept, alarms };
+async function line(...given: Parameters<typeof signerLine>) {
+  const made = await signerLine(...given);
+  ({ mesh } = made);
+  return made;
 }
 
 describe('a node with a validating signer', () => {
@@ -53,7 +26,7 @@ describe('a node with a validating signer', () => {
     expect((await api.getinfo({})).signer).toMatchObject({ state: 'signing', remainingSat: 4_000n });
     await expect(pay(bob, carol, 4_001n)).rejects.toThrow(/leaves 4.000 sat \(rule spending_limit\)/);
     await expect(api.withdraw({ address: STRANGER, amountSat: 4_001n })).rejects.toThrow(/rule spending_limit/);
-    expect(signer.signer.alarms.list()).toMatchObject([{ code: 'signer_refused', key: 'spending_limit' }]);
+    expect(signer.signer.alarms.list()).toEqual([]);
     expect((await alarms()).map(({ code }) => code)).toContain('signer_refused');
     await api.withdraw({ address: STRANGER, amountSat: 4_000n });
     signer.crash();

@@ -291,6 +291,7 @@ export class ValidatingSigner {
       alarms: this.alarms
         .list()
         .filter(({ code, isMild }) => !isMild && code !== 'fee_reserve_low')
+        .toSorted((a, b) => Number(a.code === 'signer_refused') - Number(b.code === 'signer_refused'))
         .slice(0, 20),
     };
   }

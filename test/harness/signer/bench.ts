@@ -19,6 +19,7 @@ import { defaultSignerPolicy, type SignerPolicy } from '../../../src/features/si
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { THIEF, type Dossier } from '../thief/loot.ts';
 import { settingsOf } from '../thief/moves.ts';
+import { removeRules, type Removable } from '../thief/removed-rules.ts';
 import { NO_UPDATES, orNothing } from '../thief/requester.ts';
 import { Thief } from '../thief/thief.ts';
 
@@ -87,6 +88,14 @@ export class Bench {
     return bench;
   }
 
+  /** Starts a signer that lacks some of its rules. */
+  static async without(removed: readonly Removable[], policy?: Partial<SignerPolicy>) {
+    const bench = await Bench.start(policy);
+    onTestFinished(removeRules(bench.signer, removed));
+    bench.signer.prepare(bench.signer.signer);
+    return bench;
+  }
+
   /** Starts with a channel of the node and one of a peer, each of 1,000,000 sat and all on its opener's side. */
   static async withChannels(policy?: Partial<SignerPolicy>, atEnd?: (end: () => void) => void) {
     const bench = await Bench.start(policy, atEnd);
@@ -100,6 +109,12 @@ export class Bench {
     const { signer } = this.signer;
     const answer = signer.answer.bind(signer);
     signer.answer = async (...given) => (this.answers = await answer(...given));
+  }
+
+  async restart(): Promise<void> {
+    this.signer.crash();
+    await this.thief.requester.revive();
+    this.listen();
   }
 
   get context(): SignerContext {

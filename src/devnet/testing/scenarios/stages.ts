@@ -40,7 +40,9 @@ export async function stageInProcess({ finalityBlocks, signers }: Scenario, plan
     simulation: { minDelayMs: 1, maxDelayMs: plan.maxDelayMs, isStrict: true },
     adjust,
     prepare(simulation, node, words) {
-      if (signers.includes(node.name)) MeshSigner.of(simulation, node, {}, seedFromMnemonic(words));
+      if (!signers.includes(node.name)) return;
+      const signer = MeshSigner.of(simulation, node, {}, seedFromMnemonic(words));
+      signer.differ(simulation.random.fork(`${node.name}'s signer differs`));
     },
   });
   const apis = new WeakMap<Node, StepApi>();

@@ -215,6 +215,11 @@ export abstract class MeshProgram<Running> {
 
   protected abstract launch(process: MeshProcess): Launched<Running>;
 
+  /** Returns the program's own view of the mesh's chain. */
+  protected backendOf(rpc: ChainRpc): ChainRpc {
+    return rpc;
+  }
+
   /** Called when a process ends. */
   protected ended(): void {}
 
@@ -284,7 +289,7 @@ export abstract class MeshProgram<Running> {
       onListening(true);
       return end;
     };
-    const rpc = process.rpc(this.#noted(chain.rpc));
+    const rpc = process.rpc(this.#noted(this.backendOf(chain.rpc)));
     return new RpcChain({
       rpc,
       clock,

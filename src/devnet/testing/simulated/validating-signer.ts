@@ -2,6 +2,7 @@ import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { openDatabase } from '../../../adapters/sqlite/sqlite-database.ts';
 import { CHAIN_HASHES } from '../../../bitcoin/chain/chain-hashes.ts';
+import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { parseDescriptor } from '../../../bitcoin/cold/descriptor.ts';
 import { keyTree } from '../../../bitcoin/keys/derivation.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
@@ -14,6 +15,8 @@ import { defaultSignerPolicy, type SignerPolicy } from '../../../features/signer
 import { serveSigner } from '../../../features/signer/server.ts';
 import { SignerStore } from '../../../features/signer/store.ts';
 import { ValidatingSigner, type ValidatingSignerOptions } from '../../../features/signer/validating-signer.ts';
+import { overriding } from '../../../node/gate/overriding.ts';
+import type { Seeded } from '../seeded.ts';
 import type { Mesh } from './mesh.ts';
 import { MESH_POLICY, type MeshNode } from './node.ts';
 import { account } from './outside-wallet.ts';
@@ -28,7 +31,6 @@ export const MESH_SIGNER_POLICY: SignerPolicy = {
   dailyFeeLimitSat: 10_000_000n,
   dailyChannels: 1_000,
   maxForwardsSat: 1_000_000_000n,
-  maxHtlcs: 483,
   minToSelfDelay: 1,
   minDepth: MESH_POLICY.minimumDepth,
 };
@@ -43,6 +45,11 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
   policy: SignerPolicy = MESH_SIGNER_POLICY;
   /** Sees each process's signer before it starts. */
   prepare: (signer: ValidatingSigner) => void = () => {};
+  /** The signer's own chain backend estimates this multiple of the mesh's feerates. */
+  estimateFactor = 1;
+  /** That backend gets this many of the latest blocks late, by `blockDelayMs` or with the blocks after them. */
+  blocksBehind = 0;
+  blockDelayMs = 8_000;
   channelPolicy = (): ChannelPolicy => MESH_POLICY;
   readonly descriptor: string;
   readonly address: { readonly type: 'dns'; readonly host: string; readonly port: number };
@@ -82,7 +89,16 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
   }
 
   get tipHash(): string | undefined {
-    return this.signer.feed.tip?.hash;
+    const [{ tip }, { chain }] = [this.signer.feed, this.world];
+    // The mesh must go on while the signer lags.
+    return this.blocksBehind > 0 && (tip?.height ?? 0) >= chain.height - this.blocksBehind ? chain.tipHash : tip?.hash;
+  }
+
+  /** Lets the signer's fee estimates, height and clock differ from its node's, as they do on another machine. */
+  differ(random: Seeded): void {
+    this.estimateFactor = random.pick([0.5, 0.8, 1.2, 2]);
+    this.blocksBehind = random.pick([0, 1, 2]);
+    this.clockSkewMs = random.pick([-3_600_000, -90_000, 90_000, 3_600_000]);
   }
 
   /** Returns the scripts of the owner's wallet, as far as a close may have paid to them. */
@@ -100,15 +116,41 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
     this.#recovery = recovery;
   }
 
+  protected override backendOf(rpc: ChainRpc): ChainRpc {
+    const { chain, clock } = this.world;
+    let seen = { height: chain.height, timeMs: -Infinity };
+    const lastHeight = (): number => {
+      if (seen.height !== chain.height) seen = { height: chain.height, timeMs: clock.now() };
+      return chain.height - (clock.now() - seen.timeMs < this.blockDelayMs ? this.blocksBehind : 0);
+    };
+    return {
+      call: async (method, parameters) => {
+        if (this.blocksBehind === 0) return rpc.call(method, parameters);
+        if (method === 'getbestblockhash') return rpc.call('getblockhash', [lastHeight()]);
+        const answer = await rpc.call(method, parameters);
+        const isLast = method === 'getblockheader' && (answer as { height: number }).height >= lastHeight();
+        return isLast ? { ...(answer as object), nextblockhash: undefined } : answer;
+      },
+    };
+  }
+
   protected launch(process: MeshProcess): Launched<ValidatingSigner> {
     const surroundings = this.surroundings(process);
     const database = process.database(this.#database);
     const { reasonableDepth, irrevocableDepth } = this.channelPolicy();
+    const chain = this.chainOf(process, database);
+    const feeratePerKw = async (blocks: number): Promise<number> =>
+      this.estimateFactor === 1
+        ? chain.feeratePerKw(blocks)
+        : Math.max(
+            Math.round(this.estimateFactor * (await chain.feeratePerKw(blocks))),
+            await chain.floorFeeratePerKw(),
+          );
     const signer = new ValidatingSigner({
       ...surroundings,
       database,
       keys: this.#keys,
-      chain: this.chainOf(process, database),
+      chain: overriding(chain, { feeratePerKw }),
       chainName: 'regtest',
       chainHash: bytesOf(CHAIN_HASHES.regtest),
       policy: this.policy,

@@ -158,9 +158,9 @@ export class SignerLink {
             isGreeted = true;
             const { version, isLockedOut } = decodeGreeting(message);
             fault = versionFault(version, LINK_VERSION) ?? (isLockedOut ? LOCKED_OUT : undefined);
-            if (fault !== undefined) void connection.close();
+            if (fault !== undefined) this.#lose(fault);
           },
-          onEnd: (reason) => this.#lose(fault ?? (isGreeted ? reason : `${reason}; ${NO_GREETING}`)),
+          onEnd: (reason) => void (fault === undefined && this.#lose(isGreeted ? reason : `${reason}; ${NO_GREETING}`)),
         };
       });
     } catch (error) {

@@ -1,7 +1,8 @@
 // @module-tag long
 import { expect, it } from 'vitest';
+import { encodeGreeting, LINK_VERSION } from '../../../../protocols/signer/greeting.ts';
 import { batch, frameJoiner, framesOf, reply, request } from '../../../../protocols/signer/messages.ts';
-import { MAX_MESSAGE_BYTES, type Answer, type Request } from '../../../../protocols/signer/messages.ts';
+import { MAX_MESSAGE_BYTES, type Request } from '../../../../protocols/signer/messages.ts';
 import { decode, encode } from '../../../../protocols/wire/codec.ts';
 import { WireError } from '../../../../protocols/wire/errors.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
@@ -10,31 +11,54 @@ import { seedOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { pairingOf, staticKeyOf } from '../../../../src/features/signer/pairing.ts';
 import { Bench } from '../../../harness/signer/bench.ts';
 
-/** Returns the answers, or undefined if the signer disconnects. */
-async function askAs(name: string, requests: readonly Request[]): Promise<readonly Answer[] | undefined> {
-  const { mesh, signer } = await Bench.start();
+/** Sends messages to a signer, and returns its messages until it disconnects or has sent two. */
+async function exchange(bench: Bench, name: string, messages: readonly Uint8Array[]): Promise<Uint8Array[]> {
+  const { mesh, signer } = bench;
   await mesh.runFor(100);
   const transport = mesh.world.towers.transport(new MeshProcess({ ended: () => {}, commitFailed: () => {} }));
   const address = { ...signer.address, publicKey: pairingOf(seedOf('victim'), 'regtest', '').signerId };
   const key = staticKeyOf(pairingOf(seedOf(name), 'regtest', '').nodeKey);
-  const join = frameJoiner();
+  const [join, heard] = [frameJoiner(), [] as Uint8Array[]];
   return mesh.outcome(
     new Promise((resolve) => {
       void transport.dial(address, key, new AbortController().signal, (connection) => {
-        mesh.clock.setTimer(0, () => connection.send(framesOf(encode(batch, requests))));
-        return { onMessage: (frame) => resolve(decode(reply, join(frame)!).answers), onEnd: () => resolve(undefined) };
+        mesh.clock.setTimer(0, () => connection.send(messages.flatMap(framesOf)));
+        return {
+          onMessage: (frame) => void (heard.push(join(frame)!) === 2 && resolve(heard)),
+          onEnd: () => resolve(heard),
+        };
       });
     }),
   );
 }
 
-it('answers its node, but keeps the report for the owner', async () => {
-  const answers = await askAs('victim', [{ type: 'channels' }, { type: 'report' }]);
-  expect(answers).toMatchObject([{ type: 'done' }, { type: 'refused', rule: 'owner_only' }]);
+const HELLO = encode(batch, [{ type: 'channels' }]);
+
+it("answers its node, but refuses it the owner's requests", async () => {
+  const requests: Request[] = [
+    { type: 'channels' },
+    { type: 'report' },
+    { type: 'lockOut' },
+    { type: 'approve', kind: 'payment', subject: new Uint8Array(32), amountMsat: 1n },
+    { type: 'log', kind: undefined, beforeId: undefined, limit: 1 },
+  ];
+  const bench = await Bench.start();
+  const [, answer] = await exchange(bench, 'victim', [encodeGreeting(), encode(batch, requests)]);
+  const verdicts = decode(reply, answer!).answers?.map((each) => (each.type === 'refused' ? each.rule : each.type));
+  expect(verdicts).toEqual(['done', 'owner_only', 'owner_only', 'owner_only', 'owner_only']);
 });
 
 it('disconnects any other key', async () => {
-  expect(await askAs('stranger', [{ type: 'channels' }])).toBeUndefined();
+  expect(await exchange(await Bench.start(), 'stranger', [encodeGreeting(), HELLO])).toEqual([]);
+});
+
+it.each([
+  ['the node', HELLO],
+  ['the signer', encodeGreeting(false, LINK_VERSION + 1)],
+])('serves no node of another version, and says that %s needs an upgrade', async (older, first) => {
+  const bench = await Bench.start();
+  expect(await exchange(bench, 'victim', [first, HELLO])).toEqual([encodeGreeting()]);
+  expect(bench.signer.signer.alarms.list()).toMatchObject([{ message: expect.stringContaining(`restart ${older}`) }]);
 });
 
 it('joins the frames of the largest message, and refuses a larger one', () => {
