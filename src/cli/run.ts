@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
 import { formatSat } from '../common/amounts.ts';
+import { depositAddress } from '../common/deposit-address.ts';
 import { harmless, json } from '../common/text.ts';
 import { contract } from '../features/all/contract.ts';
 import { createClient, type Client, type ClientOptions, type Input } from '../sdk/client/client.ts';
@@ -125,7 +126,7 @@ async function checkFee(
         const hint = 'keep the node running: the channel state is verified when the peer reconnects';
         throw new NotDoneError(exitStatus.failed, 'state_unconfirmed', 'nothing was sent', hint);
       }
-      const hint = 'send funds to an address from `runnel newaddress`, and wait for a confirmation';
+      const hint = `send funds to ${depositAddress(estimate?.hasSigner)}, and wait for a confirmation`;
       throw new NotDoneError(exitStatus.failed, 'fee_reserve', 'nothing was sent', hint);
     }
   }

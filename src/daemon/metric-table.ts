@@ -335,7 +335,7 @@ export const metrics: readonly Metric<Facts>[] = [
   },
   {
     name: 'runnel_uncovered_channels',
-    help: 'Channels with revoked commitments that no working tower is known to watch',
+    help: 'Channels with revoked commitments that no working tower or validating signer is known to watch',
     type: 'gauge',
     read: ({ overview }) => overview.cover?.uncovered.numChannels ?? 0,
   },

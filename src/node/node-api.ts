@@ -28,6 +28,7 @@ import { tipsApi } from '../api/answers/payments/tips-api.ts';
 import { peersApi } from '../api/answers/peers-api.ts';
 import { withReserveWarnings } from '../api/answers/reserve-warnings.ts';
 import { searchApi } from '../api/answers/search-api.ts';
+import { withSignerHints } from '../api/answers/signer-advice.ts';
 import { withSpendingKeys } from '../api/answers/spend-once.ts';
 import { tokensApi } from '../api/answers/tokens-api.ts';
 import { towersApi } from '../api/answers/towers-api.ts';
@@ -84,5 +85,6 @@ export function nodeApi(node: Node): NodeApi {
     ...tokensApi(node),
   });
   const all: NodeApi = Object.assign({}, api, ...Object.values(node.features).map((feature) => feature.api));
-  return gatedApi(awaitingChain(node.waking, node.remoteSigner?.limit(all) ?? all), node.gate);
+  const limited = node.remoteSigner === undefined ? all : withSignerHints(node.remoteSigner.limit(all));
+  return gatedApi(awaitingChain(node.waking, limited), node.gate);
 }

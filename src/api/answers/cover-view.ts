@@ -9,6 +9,8 @@ import { owedMsat } from '../../lightning/streams/money.ts';
 import { hasLostState } from '../../lightning/towers/tower-client.ts';
 import type { TowerStanding } from '../../lightning/towers/towers.ts';
 import type { Output } from '../contract.ts';
+import type { SignerInfo } from '../contract/node.ts';
+import { signerGap } from '../contract/signer-text.ts';
 import type { ApiNode } from '../core-parts.ts';
 
 type Cover = Output<'towers'>['cover'];
@@ -31,9 +33,19 @@ export const totalOf = (channels: readonly LiveChannel[]): Cover['uncovered'] =>
 export const isWorking = ({ state, lag, lastCheck }: TowerStanding): boolean =>
   state === 'covering' && !lag && !lastCheck?.failure;
 
+/** A node with a validating signer has no towers, and cannot sign a penalty itself. */
+export function signerCover(signer: SignerInfo): Pick<Cover, 'covered' | 'text'> {
+  const gap = signerGap(signer);
+  return gap === undefined
+    ? { covered: true, text: 'The validating signer punishes breaches while it is reachable and in sync, as it is now' }
+    : { covered: false, text: `Breaches are not covered, since the signer ${gap.text}. What to do: ${gap.advice}` };
+}
+
 export function coverOf(node: ApiNode): Cover {
-  if (node.remoteSigner !== undefined)
-    return { covered: true, uncovered: totalOf([]), text: 'The validating signer punishes breaches itself' };
+  if (node.remoteSigner !== undefined) {
+    const cover = signerCover(node.remoteSigner.info());
+    return { ...cover, uncovered: totalOf(cover.covered ? [] : exposedChannels(node)) };
+  }
   const towers = node.towers.list();
   const working = towers.filter(isWorking);
   const exposed = exposedChannels(node);

@@ -12,6 +12,7 @@ import { alarmsOf, hereOf } from './closing/pending-api.ts';
 import { coverOf } from './cover-view.ts';
 import { graphSyncOf } from './info-api.ts';
 import { riskView } from './risk-view.ts';
+import { signerMark } from './signer-advice.ts';
 
 type Overview = Output<'overview'>;
 
@@ -79,7 +80,8 @@ export function overviewOf(node: ApiNode): Overview {
  * The wallet's balance, and how much of it is reserved for fees. A dual funding counts as any other: its UTXOs are
  * spent, its change is unconfirmed, and `channelBalances` has the rest.
  */
-export function onchainBalance({ wallet, channels }: Pick<ApiNode, 'wallet' | 'channels'>): Overview['onchain'] {
+export function onchainBalance(node: Pick<ApiNode, 'wallet' | 'channels' | 'remoteSigner'>): Overview['onchain'] {
+  const { wallet, channels } = node;
   const balance = wallet.balance({ withFrozen: true });
   const frozenSat = wallet.frozenSat();
   const { coinsSat, changeSat } = awaitedSums(channels, wallet);
@@ -92,6 +94,7 @@ export function onchainBalance({ wallet, channels }: Pick<ApiNode, 'wallet' | 'c
     ...(frozenSat > 0n && { frozenSat }),
     reservedForFeesSat: reserve.neededSat,
     ...(warning !== undefined && { warning }),
+    ...signerMark(node),
   };
 }
 

@@ -4,11 +4,13 @@ import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins } from '../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../common/amounts.ts';
+import { depositAddress } from '../../common/deposit-address.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import type { Token } from '../tokens/token.ts';
 import { inboundNotes } from './inbound-warning.ts';
+import { signerMark } from './signer-advice.ts';
 
 export interface Warned {
   readonly reserveWarning?: string;
@@ -35,7 +37,7 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
 }
 
 /** Warns if the wallet could not pay for the claims that a force close of the channel makes necessary. */
-export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveChannel): Warned {
+export function forceCloseWarning({ wallet, reserve, remoteSigner }: ApiNode, channel: LiveChannel): Warned {
   const { feeSat, htlcs } = reserve.forceClose(channel);
   const { availableSat } = wallet.feeReserve();
   if (htlcs.length === 0) return formatRulesOf(channel.data).hasFeerate ? {} : zeroFeeWarning(feeSat, availableSat);
@@ -45,8 +47,8 @@ export function forceCloseWarning({ wallet, reserve }: ApiNode, channel: LiveCha
   return {
     reserveWarning:
       `the wallet has ${formatSat(availableSat)} of the ${formatSat(feeSat)} that it may need to claim the HTLCs of ` +
-      `this channel, so the peer can take ${formatSat(amountSat)} from block ${height} on. Send funds to an address ` +
-      'from `runnel newaddress` well before that block',
+      `this channel, so the peer can take ${formatSat(amountSat)} from block ${height} on. Send funds to ` +
+      `${depositAddress(remoteSigner !== undefined)} well before that block`,
   };
 }
 
@@ -83,12 +85,13 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
       if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
       const reserveWarning =
         `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce ` +
-        `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to an address ` +
-        'from `runnel newaddress`, or raise channel.max_unbacked_sat';
+        `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to ` +
+        `${depositAddress(node.remoteSigner !== undefined)}, or raise channel.max_unbacked_sat`;
       return { ...result, reserveWarning };
     };
   return {
     ...api,
+    estimatefee: async (...args) => ({ ...(await api.estimatefee(...args)), ...signerMark(node) }),
     withdraw: spending(api.withdraw),
     bumpfee: spending(api.bumpfee),
     open: spending(api.open),

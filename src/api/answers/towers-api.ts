@@ -27,7 +27,10 @@ export const towersApi = (node: ApiNode): Pick<NodeApi, 'towers' | 'addtower' | 
     const towers = tower === undefined ? node.towers.list() : [node.towers.find(pastedWord(tower))];
     if (towers.length === 0)
       throw new ApiError('refused', 'no_towers', 'this node has no tower', {
-        hint: '`runnel tower add <address>` adds one',
+        hint:
+          node.remoteSigner === undefined
+            ? '`runnel tower add <address>` adds one'
+            : 'the validating signer punishes breaches itself: `runnel towers` shows whether it can',
       });
     const checked = async ({ id, name, isOwn }: TowerStanding) => ({
       name,

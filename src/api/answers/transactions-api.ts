@@ -11,6 +11,7 @@ import { punisherOf } from './closing/punisher.ts';
 import { sweepFees } from './closing/sweep-fees.ts';
 import { findChannel } from './refs/find-channel.ts';
 import { findWalletTransaction } from './refs/find-transaction.ts';
+import { signerMark } from './signer-advice.ts';
 import { streamTransactions, type StreamTransaction } from './trade/stream-views.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
@@ -34,7 +35,7 @@ export function transactionsApi(node: ApiNode): Pick<NodeApi, 'transactions' | '
         untilMs: until !== undefined && until < node.options.clock.now() ? until : undefined,
         txids: channel === undefined ? undefined : [...transactionsOf(node, findChannel(node, channel)).roles.keys()],
       });
-      return { total, transactions: viewsOf(movements), ...(next !== undefined && { next }) };
+      return { total, transactions: viewsOf(movements), ...signerMark(node), ...(next !== undefined && { next }) };
     },
     labeltx: async ({ txid: ref, label }) => {
       const txid = findWalletTransaction(node.wallet, ref);

@@ -13,6 +13,7 @@ import { onchainBalance } from './overview-api.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
 import { choiceOf } from './refs/find-utxos.ts';
 import { riskView } from './risk-view.ts';
+import { ADDRESS_WARNING, signerMark } from './signer-advice.ts';
 
 /** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
 export const WITHDRAW_TARGET_BLOCKS = 6;
@@ -41,7 +42,11 @@ export function walletApi(
   return {
     newaddress: async () => {
       const { address, isReused } = node.wallet.newAddress();
-      return { address, ...(isReused && { reused: true }) };
+      return {
+        address,
+        ...(isReused && { reused: true }),
+        ...(node.remoteSigner && { addressWarning: ADDRESS_WARNING }),
+      };
     },
     balance: async ({ risk }) => ({
       onchain: onchainBalance(node),
@@ -53,6 +58,7 @@ export function walletApi(
         outpoint: outpointText({ txid, outputIndex }),
         ...rest,
       })),
+      ...signerMark(node),
     }),
     freezeutxo: async ({ utxos }) => {
       node.wallet.freeze(utxos.map(parseOutpoint));

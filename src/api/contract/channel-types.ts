@@ -337,7 +337,7 @@ export const channelDetail = channelSummary
       .optional()
       .meta({
         description:
-          'Whether a watchtower protects the channel; absent once a spend of the funding output has confirmed',
+          'Whether a watchtower or a validating signer protects the channel; absent once a spend of the funding output has confirmed',
       }),
     closingTxid: txid.optional().meta({ description: 'Confirmed transaction that spends the funding output' }),
     pending: pendingChannel

@@ -5,6 +5,7 @@ import { method } from '../method.ts';
 import { ADDRESS } from './examples.ts';
 import { MAX_CHANNELS_AT_ONCE } from './openings.ts';
 import { addUtxos, chosenUtxos, utxoFlag } from './utxo-choice.ts';
+import { hasSigner } from './wallet.ts';
 
 /** The fields that each action needs. */
 const NEEDED = {
@@ -86,6 +87,7 @@ export const feeEstimatesMethods = {
       reserveWarning: reserveWarning.meta({
         description: 'Present if the action would leave too few UTXOs to claim the HTLCs in flight on chain',
       }),
+      hasSigner,
     }),
     cli: {
       args: ['action'],

@@ -49,6 +49,14 @@ const signerInfo = z.object({
     .enum(['connecting', 'unreachable', 'catchingUp', 'signing', 'refusing'])
     .meta({ description: 'State of the statechart `signer-link`' }),
   problem: z.string().optional().meta({ description: 'Why the signer is unreachable' }),
+  chainProblem: z
+    .string()
+    .optional()
+    .meta({
+      description:
+        'Why a reachable signer is out of sync: its bitcoind is unavailable, has no new blocks or cannot broadcast, or ' +
+        'the signer is more than 2 blocks behind the node',
+    }),
   numRequests: count.meta({ description: 'Requests that the signer has not accepted yet' }),
   blockHeight: blockHeight.optional(),
   dailyLimitSat: sat

@@ -271,6 +271,7 @@ export const waitingHtlcs = z
 export const alarm = z
   .object({
     code: z.string().meta({ description: 'Stable name of the alarm, for programs' }),
+    signerCode: z.string().optional().meta({ description: 'For `signer_alarm`: the code of the alarm on the signer' }),
     message: z.string().meta({ description: 'What is wrong' }),
     channelId: channelId.optional(),
     ...withIso({ sinceMs: unixMs.meta({ description: 'Unix time in milliseconds when the problem began' }) }),

@@ -5,6 +5,7 @@ import { method } from '../method.ts';
 import { ADDRESS, INVOICE } from './examples.ts';
 import { exampleInvoice, invoiceTerms, newInvoice } from './invoices.ts';
 import { offerId } from './offer-fields.ts';
+import { addressWarning } from './wallet.ts';
 
 const { amountMsat, price, description, expirySeconds, label } = invoiceTerms;
 const OFFER = 'lno1qgs0example0offer0shortened0here';
@@ -33,6 +34,7 @@ export const receiveMethods = {
     output: newInvoice.extend({
       uri: z.string().meta({ description: 'Link to show to the payer: bitcoin:…' }),
       address: z.string().meta({ description: 'On-chain address' }),
+      addressWarning,
       offer: z.string().optional().meta({ description: 'Offer: lno1…' }),
       offerProblem: z.string().optional().meta({ description: 'Why the node could not create an offer' }),
     }),

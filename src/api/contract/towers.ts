@@ -68,10 +68,13 @@ export const cover = z
   .object({
     covered: z.boolean().meta({
       description:
-        'True if a reachable, working tower protects every channel, and no stream channel has unclaimed earnings',
+        'True if a reachable, working tower protects every channel, and no stream channel has unclaimed earnings. With a ' +
+        'validating signer: true while the signer is reachable and in sync',
     }),
     text: z.string().meta({ description: 'Human-readable summary in one line' }),
-    uncovered: uncovered.meta({ description: 'Channels that no reachable, working tower protects' }),
+    uncovered: uncovered.meta({
+      description: 'Channels that no reachable, working tower or validating signer protects',
+    }),
     streams: z
       .object({
         numChannels: count,

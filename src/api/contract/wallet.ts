@@ -26,6 +26,15 @@ import { history, pageEnd, skippedRows } from './lists.ts';
 import { risk } from './risk.ts';
 import { addUtxos, chosenUtxos, freezeMethods, utxoFlag } from './utxo-choice.ts';
 
+export const hasSigner = z.literal(true).optional().meta({
+  description:
+    'Present if the wallet belongs to a validating signer, whose machine is the place to get a deposit address',
+});
+
+export const addressWarning = z.string().optional().meta({
+  description: 'Present on a node with a validating signer, since a compromised node could show a false address',
+});
+
 export const onchainBalance = z.object({
   confirmedSat: sat.meta({ description: 'Confirmed balance, including `reservedForFeesSat`, which cannot be spent' }),
   unconfirmedSat: sat.meta({ description: 'Balance in unconfirmed transactions, such as change' }),
@@ -39,6 +48,7 @@ export const onchainBalance = z.object({
     .string()
     .optional()
     .meta({ description: 'Present if the confirmed balance is below the required fee reserve' }),
+  hasSigner,
 });
 
 const balance = z
@@ -113,13 +123,15 @@ export const walletMethods = {
     summary: 'Create a new on-chain address to receive bitcoin',
     description:
       'After 10,000 consecutive unused addresses, the node reuses them, oldest first. This gap limit ensures that a ' +
-      'restore from the seed finds every UTXO.',
+      'restore from the seed finds every UTXO. With a validating signer, take the address from `runnel signer status` ' +
+      "on the signer's machine instead.",
     http: { method: 'POST', path: '/v1/wallet/addresses', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({}),
     output: z.object({
       address: z.string(),
       reused: z.boolean().optional().meta({ description: 'Present if the node has given this address out before' }),
+      addressWarning,
     }),
     cli: { args: [], qr: 'address', example: 'runnel newaddress' },
     example: { input: {}, output: { address: ADDRESS } },
@@ -163,7 +175,7 @@ export const walletMethods = {
     http: { method: 'GET', path: '/v1/wallet/utxos' },
     needs: ['read'],
     input: z.strictObject({}),
-    output: z.object({ utxos: z.array(utxo), ...skippedRows }),
+    output: z.object({ utxos: z.array(utxo), hasSigner, ...skippedRows }),
     cli: { args: [], example: 'runnel utxos' },
     example: {
       input: {},
@@ -184,7 +196,7 @@ export const walletMethods = {
       channel: channelRef.optional().meta({ description: 'Only transactions of this channel' }),
       ...history,
     }),
-    output: z.object({ total: count, transactions: z.array(transaction), ...pageEnd }),
+    output: z.object({ total: count, transactions: z.array(transaction), hasSigner, ...pageEnd }),
     cli: { args: [], example: 'runnel transactions --since 2026-12-01' },
     example: {
       input: { limit: 1 },

@@ -1,4 +1,5 @@
 /** Lists the core's commands, by what people want to do. */
+import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { commands, type Given } from '../command.ts';
 import { completionVerb } from '../completion/completion.ts';
@@ -128,7 +129,8 @@ export const coreCommands = [
     entries: {
       newaddress: {
         text: ({ address }) => address,
-        after({ reused }, { note }) {
+        after({ reused, addressWarning }, { note }) {
+          if (addressWarning !== undefined) note(`Warning: ${harmless(addressWarning)}.\n`);
           if (reused === true)
             note('This address is reused: a new address would exceed the gap limit, so a restore would miss it.\n');
         },

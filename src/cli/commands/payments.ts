@@ -152,11 +152,12 @@ export const offer: CommandOf<'offer'> = {
 
 /** Says if the payment of a new invoice buys a channel, or may not arrive. */
 export function noteInbound(
-  { jit, inboundWarning }: Pick<Output<'invoice'>, 'jit' | 'inboundWarning'>,
+  { jit, inboundWarning, addressWarning }: Pick<Output<'receive'>, 'jit' | 'inboundWarning' | 'addressWarning'>,
   { note }: Call<unknown>,
 ): void {
   if (jit !== undefined) note(jitNote(jit));
   if (inboundWarning !== undefined) note(`Warning: ${harmless(inboundWarning)}.\n`);
+  if (addressWarning !== undefined) note(`Warning: ${harmless(addressWarning)}.\n`);
 }
 
 /** Adds the evidence to the message of an error that has some. */

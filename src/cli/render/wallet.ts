@@ -2,6 +2,7 @@
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from '../../api/risk-parts.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
+import { depositAddress } from '../../common/deposit-address.ts';
 import { cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { msatIfAny, satCell, satIfAny } from './cells.ts';
@@ -39,7 +40,7 @@ function balanceText(
   if (onchain.warning === undefined) return explained;
   const advice =
     onchain.unconfirmedSat > 0n ? 'Unconfirmed UTXOs do not count: wait for a confirmation, or deposit' : 'Deposit';
-  return `${explained}\n\nWarning: ${onchain.warning}. ${advice} more at an address from \`runnel newaddress\`.`;
+  return `${explained}\n\nWarning: ${onchain.warning}. ${advice} more at ${depositAddress(onchain.hasSigner)}.`;
 }
 
 /** Explains the rows whose names do not, where they have an amount. */
@@ -59,7 +60,7 @@ export const renderFrozen =
   ({ frozenSat }: Output<'freezeutxo'>): string =>
     `${result}. The wallet now has ${formatSat(frozenSat)} in frozen UTXOs.`;
 
-export function renderUtxos({ utxos }: Output<'utxos'>): string {
+export function renderUtxos({ utxos, hasSigner }: Output<'utxos'>): string {
   return table(
     ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'FROZEN', 'ADDRESS'],
     utxos.map((utxo) => [
@@ -70,7 +71,7 @@ export function renderUtxos({ utxos }: Output<'utxos'>): string {
       utxo.frozen ?? false,
       utxo.address,
     ]),
-    'The on-chain wallet is empty; deposit bitcoin at an address from `runnel newaddress`.',
+    `The on-chain wallet is empty; deposit bitcoin at ${depositAddress(hasSigner)}.`,
   );
 }
 
@@ -85,7 +86,7 @@ const KINDS: Readonly<Record<Output<'transactions'>['transactions'][number]['kin
   fee: 'fee',
 };
 
-export function renderTransactions({ transactions, total }: Output<'transactions'>): string {
+export function renderTransactions({ transactions, total, hasSigner }: Output<'transactions'>): string {
   const rows = transactions.map((transaction) => [
     transaction.blockHeight === undefined ? 'unconfirmed' : time(transaction.time),
     transaction.byTower === true ? "a tower's penalty" : KINDS[transaction.kind],
@@ -100,7 +101,7 @@ export function renderTransactions({ transactions, total }: Output<'transactions
     transaction.label,
   ]);
   const titles = ['TIME', 'WHAT', 'IN', 'OUT', 'FEE', 'CHANNEL', 'TXID', 'LABEL'];
-  const none = 'No such transactions; deposit bitcoin at an address from `runnel newaddress`.';
+  const none = `No such transactions; deposit bitcoin at ${depositAddress(hasSigner)}.`;
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 

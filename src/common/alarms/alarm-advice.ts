@@ -38,12 +38,13 @@ export const alarmAdvice = {
     'keep the node running until `runnel pending` shows that all outputs are swept, and open no other channel with this peer',
   /** The node cannot reach its validating signer. */
   signer_unreachable:
-    'start the signer with `runnel signer run` on its machine, and check signer.address: while the signer is down, nobody enforces the channels on chain',
+    'start the signer with `runnel signer run` on its machine, and check signer.address; while the signer is down, nobody enforces the channels on chain; after `runnel signer lockout`, this alarm is expected',
   /** The validating signer has refused a request, or would refuse a payment. */
   signer_refused:
-    'if you meant the node to do this, change the policy in signer.toml on the machine of the signer and restart the signer; otherwise the node may be compromised: stop it, and see docs/operating/signer.md',
+    "on the signer's machine, read `runnel signer log`; if you meant the node to do this, allow one payment or withdrawal with `runnel signer approve <invoice or address>`, or change the policy in signer.toml and restart the signer; otherwise the node may be compromised: `runnel signer lockout` locks it out, closes the channels, and moves all funds to your descriptor",
   /** The validating signer has raised an alarm of its own. */
-  signer_alarm: 'run `runnel signer status` on the machine of the signer',
+  signer_alarm:
+    "on the signer's machine, `runnel signer status` shows its alarms, and `runnel signer log` what it has signed and refused; keep the signer running, since only it enforces the channels on chain",
   /** PostgreSQL is unreachable or unsafe, or its log lacks records, so this daemon cannot run the node. */
   log_unusable:
     'fix the problem that the message names, or wait for PostgreSQL: the node then resumes automatically; on-chain deadlines keep running meanwhile; docs/operating/failover.md says what to do after each kind of failure',
@@ -125,6 +126,10 @@ export const alarmAdvice = {
   chain_old:
     "check that bitcoind is connected (`bitcoin-cli getpeerinfo`) and has free disk space, and that this machine's clock is right; on a light node, `runnel getinfo` shows the Bitcoin peers",
 };
+
+/** The advice if a validating signer answers, but is not in sync with the chain. */
+export const SIGNER_CHAIN_ADVICE: string =
+  "on the signer's machine, check the clock, and that bitcoind runs, is synced and has peers (`bitcoin-cli getpeerinfo`); until then, the signer may miss a breach or an HTLC deadline";
 
 export const adviceOn = (alarm: { readonly code: string; readonly advice?: string | undefined }): string =>
   alarm.advice ?? (alarmAdvice as Readonly<Record<string, string>>)[alarm.code] ?? '';

@@ -3,6 +3,11 @@ import type { Alarms } from './alarms.ts';
 /** The key of these alarms: a node has one chain. */
 const KEY = 'chain';
 
+const CODES = ['chain_away', 'chain_old', 'cannot_broadcast'] as const;
+
+/** Tells whether an alarm means that a daemon cannot rely on its chain backend. */
+export const isChainAlarm = (code: string): boolean => (CODES as readonly string[]).includes(code);
+
 /** The consequence of each chain problem, for each kind of daemon. */
 const consequences = {
   node: {
@@ -58,7 +63,7 @@ export class ChainAlarms {
     this.#set('cannot_broadcast', this.#says.cannotBroadcast, reason);
   }
 
-  #set(code: 'chain_away' | 'chain_old' | 'cannot_broadcast', what: string, reason: string | undefined): void {
+  #set(code: (typeof CODES)[number], what: string, reason: string | undefined): void {
     if (reason === undefined) this.#alarms.clear(code, KEY);
     else this.#alarms.raise(code, KEY, { message: `${what}: ${reason}` });
   }

@@ -83,7 +83,8 @@ function seedObstacle(config: Config): Finding | undefined {
     if (!(error instanceof RunnelError)) throw error;
     return failed(
       `the node cannot start: ${error.message}`,
-      error instanceof ConfigError
+      // The 24 words of a node with a signer must never reach the node's machine.
+      error instanceof ConfigError || existsSync(join(config.dataDir, PAIRING_FILE))
         ? 'correct that, and start the node'
         : 'correct the passphrase, or restore the node from its 24 words',
     );

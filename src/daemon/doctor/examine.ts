@@ -37,6 +37,7 @@ import {
   checkLiquidity,
   checkReachability,
   checkSigner,
+  checkSignerCover,
   checkTowers,
   LIGHT_ADVICE,
 } from './node-checks.ts';
@@ -60,6 +61,8 @@ export async function examine(daemon: Examined): Promise<Check[]> {
     ...machine,
     ...findings,
     ...alarmFindings(alarms),
+    // This check has weighed its own alarms.
+    ...(findings.signer && { signer: findings.signer }),
   };
   const found = sync === undefined ? all.chain : checkSync(subject, sync, all.chain);
   // The advice of an alarm begins with bitcoind, which a light node does not have.
@@ -113,7 +116,7 @@ interface Examination {
 async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination> {
   const info = await daemon.api.getinfo({});
   // A node that has not read all blocks knows neither its coins nor its channels.
-  const signer = info.signer && checkSigner(info.signer, info.blockHeight);
+  const signer = info.signer && checkSigner(info.signer, info.alarms);
   if (!isUp) return { findings: { signer }, alarms: info.alarms };
   const overview = await daemon.api.overview({});
   const { peers } = await daemon.api.peers({});
@@ -125,7 +128,7 @@ async function examineNode(daemon: Examined, isUp: boolean): Promise<Examination
     reachability: checkReachability(info),
     feeReserve: checkFeeReserve(overview),
     backup: await checkBackup(daemon),
-    towers: checkTowers(overview),
+    towers: info.signer ? checkSignerCover(info.signer) : checkTowers(overview),
     liquidity: checkLiquidity(overview, await daemon.api.receivable({}), knowsProvider(peers, config)),
   };
   return { findings, alarms: info.alarms };

@@ -42,15 +42,18 @@ const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
   breach_found: 'towers',
 };
 
+export const checkOf = ({ code }: Alarm): Check['name'] => CHECK_OF_ALARM[code] ?? 'node';
+
+export const moreAlarms = (count: number): string => (count === 0 ? '' : ` (and ${counted(count, 'more alarm')})`);
+
 /** Returns the oldest alarm of each check that has some. A mild one only warns, and comes last. */
 export function alarmFindings(alarms: readonly Alarm[]): Findings {
-  const checkOf = ({ code }: Alarm): Check['name'] => CHECK_OF_ALARM[code] ?? 'node';
   return Object.fromEntries(
     checkNames.flatMap((name) => {
       const [first, ...others] = alarms
         .filter((alarm) => checkOf(alarm) === name)
         .toSorted((a, b) => Number(a.mild ?? false) - Number(b.mild ?? false));
-      const more = others.length === 0 ? '' : ` (and ${counted(others.length, 'more alarm')})`;
+      const more = moreAlarms(others.length);
       return first === undefined
         ? []
         : [[name, (first.mild ? warning : failed)(`${first.message}${more}`, first.advice)]];

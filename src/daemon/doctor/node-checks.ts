@@ -4,12 +4,12 @@ import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
 import type { SignerInfo } from '../../api/contract/node.ts';
-import { signerText } from '../../api/contract/signer-text.ts';
-import { alarmAdvice } from '../../common/alarms/alarm-advice.ts';
+import { signerGap, signerText } from '../../api/contract/signer-text.ts';
 import { formatSat } from '../../common/amounts.ts';
+import { depositAddress } from '../../common/deposit-address.ts';
 import { counted } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
-import { failed, ok, warning, type Finding } from './finding.ts';
+import { checkOf, failed, moreAlarms, ok, warning, type Alarm, type Finding } from './finding.ts';
 
 type Info = Omit<Output<'getinfo'>, 'version' | 'apiPort'>;
 type Overview = Output<'overview'>;
@@ -70,7 +70,7 @@ export function checkReachability({
 /** The alarm `fee_reserve_low` follows with the next block, and says whether the check fails. */
 export function checkFeeReserve({ onchain }: Overview): Finding {
   if (onchain.warning !== undefined) {
-    const deposit = 'send funds to an address from `runnel newaddress`';
+    const deposit = `send funds to ${depositAddress(onchain.hasSigner)}`;
     if (onchain.unconfirmedSat === 0n) return warning(onchain.warning, deposit);
     return warning(
       onchain.warning,
@@ -98,15 +98,33 @@ export function checkCopies({ copies, awaitsCopy }: Output<'peerbackups'>, numCh
   );
 }
 
-export function checkSigner(signer: SignerInfo, nodeHeight: number): Finding {
+/**
+ * Names each kind of problem once, the gravest first. A refusal stays for a day even if it was harmless, so it comes
+ * after the problems that leave the channels undefended.
+ */
+export function checkSigner(signer: SignerInfo, alarms: readonly Alarm[]): Finding {
   const message = `the signer at ${signerText(signer)}`;
-  if (signer.problem !== undefined) return failed(message, alarmAdvice.signer_unreachable);
-  const lag = nodeHeight - (signer.blockHeight ?? nodeHeight);
-  if (lag <= 2) return ok(message);
-  return failed(
-    `the signer is ${lag} blocks behind the node`,
-    "check the signer's bitcoind: the signer may miss a deadline",
-  );
+  const gap = signerGap(signer);
+  const kindOf = ({ code, signerCode }: Alarm): string => signerCode ?? code;
+  const rankOf = (alarm: Alarm): number => (alarm.mild ? 2 : kindOf(alarm) === 'signer_refused' ? 1 : 0);
+  // An alarm with the gap's advice only repeats the gap.
+  const own = alarms
+    .filter((alarm) => checkOf(alarm) === 'signer' && alarm.advice !== gap?.advice)
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
+  const named = own.filter((alarm) => alarm === own.find((other) => kindOf(other) === kindOf(alarm)));
+  const problems = [...(gap ? [{ message, advice: gap.advice, mild: signer.state === 'catchingUp' }] : []), ...named];
+  const first = problems.find(({ mild }) => mild !== true) ?? problems[0];
+  if (first === undefined) return ok(message);
+  const text = problems.map((problem) => problem.message).join('; ') + moreAlarms(own.length - named.length);
+  return (first.mild === true ? warning : failed)(text, first.advice);
+}
+
+/** The check `signer` gives the cause, and fails if the owner must act. */
+export function checkSignerCover(signer: SignerInfo): Finding {
+  const gap = signerGap(signer);
+  return gap === undefined
+    ? ok('the validating signer punishes breaches while it is reachable and in sync, as it is now')
+    : warning('breaches are not covered until the signer is reachable and in sync', gap.advice);
 }
 
 export function checkTowers(overview: Overview): Finding {
@@ -131,9 +149,12 @@ export function checkLiquidity(
   { channels, purchase }: Output<'receivable'>,
   knowsProvider: boolean,
 ): Finding {
-  const toBePaid = knowsProvider
+  const ask = "ask a node's operator for a channel";
+  const askOrBuy = knowsProvider
     ? 'buy a channel with `runnel liquidity buy <sat>`'
-    : "ask a node's operator for a channel, or name an LSP in liquidity.providers and buy one";
+    : `${ask}, or name an LSP in liquidity.providers and buy one`;
+  // A node with a validating signer cannot buy channels.
+  const toBePaid = onchain.hasSigner ? ask : askOrBuy;
   const buying =
     purchase &&
     `a payment of ${formatSat(toSatCeil(purchase.minMsat))} to ${formatSat(toSatFloor(purchase.maxMsat))} buys a channel`;
@@ -145,7 +166,7 @@ export function checkLiquidity(
     if (onchain.unconfirmedSat > 0n) return warning(message, 'wait until your deposit confirms, then `runnel open`');
     return warning(
       message,
-      `send funds to an address from \`runnel newaddress\`, and open one with \`runnel open\`; to be paid, ${toBePaid}`,
+      `send funds to ${depositAddress(onchain.hasSigner)}, and open one with \`runnel open\`; to be paid, ${toBePaid}`,
     );
   }
   const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);

@@ -2,6 +2,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { MAX_MSAT, minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
+import { depositAddress } from '../../common/deposit-address.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { InvoiceRequest } from '../../lightning/payments/receiving/invoice-maker.ts';
@@ -101,7 +102,11 @@ export class Inbound {
   }
 
   /** Says why the channels take no payment of this amount now. Without an amount, the payer chooses it. */
-  obstacleTo(amountMsat: Msat | undefined, remedy: string = BUY, hinted?: ReadonlySet<bigint>): Obstacle | undefined {
+  obstacleTo(
+    amountMsat: Msat | undefined,
+    remedy: string = remedyOf(this.#parts),
+    hinted?: ReadonlySet<bigint>,
+  ): Obstacle | undefined {
     const wantedMsat = amountMsat ?? 1n;
     const isEnough = ({ nowMsat, leastMsat }: Room): boolean =>
       nowMsat >= wantedMsat && leastMsat <= (amountMsat ?? MAX_MSAT);
@@ -188,6 +193,7 @@ export class Inbound {
   }
 
   #remedyFor(paymentHash: Uint8Array): string {
+    if (this.#parts.remoteSigner !== undefined) return ASK_A_PEER;
     if (!this.#mayBuy) return `${BUY}, or set liquidity.max_price_sat to buy channels just in time`;
     const refusal = this.#refusals.get(hexOf(paymentHash));
     return refusal === undefined ? BUY : `It cannot buy a channel: ${refusal.reason}`;
@@ -211,6 +217,9 @@ const canBuy = ({ isHold, isHidden, hasOwnHints, amp }: InvoiceRecord): boolean 
 /** Puts into words why a payment would not arrive, and what the owner can do about it. */
 
 const BUY = 'It needs inbound liquidity: buy a channel with `runnel liquidity buy <sat>`';
+const ASK_A_PEER = "It needs inbound liquidity: spend from a channel, or ask a node's operator for a channel";
+/** A node with a validating signer cannot buy channels. */
+const remedyOf = ({ remoteSigner }: BuyerParts): string => (remoteSigner === undefined ? BUY : ASK_A_PEER);
 const OFFLINE = 'Some of its channels are offline: see `runnel channels`';
 
 const ADVICE: Readonly<Record<Hindrance, string>> = {
@@ -243,12 +252,12 @@ function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat):
   return { kind: 'possible', reason: reasons[refusal] };
 }
 
-const unbacked = ({ reserve }: BuyerParts, amountMsat: Msat): Obstacle => ({
+const unbacked = ({ reserve, remoteSigner }: BuyerParts, amountMsat: Msat): Obstacle => ({
   kind: 'lasting',
   reason:
     `yet, since the node accepts at most ${formatSat(reserve.maxUnbackedSat)} at a time until the wallet has ` +
     `${reserve.neededFor(amountMsat)} to claim the HTLC on chain`,
-  advice: 'send funds to an address of `runnel newaddress`, or raise channel.max_unbacked_sat',
+  advice: `send funds to ${depositAddress(remoteSigner !== undefined)}, or raise channel.max_unbacked_sat`,
 });
 
 const tooSmall = ({ leastMsat }: Room): Obstacle => ({

@@ -18,7 +18,7 @@ interface Missed {
 
 /** Tells the owner that payers were asked for money which the node could not receive. */
 export class UnpayableAlarm {
-  readonly #parts: Pick<BuyerParts, 'alarms' | 'clock' | 'logger' | 'tasks'>;
+  readonly #parts: Pick<BuyerParts, 'alarms' | 'clock' | 'logger' | 'tasks' | 'remoteSigner'>;
   /** The smallest such request is kept, so that a visitor's huge one does not hide what ordinary buyers meet. */
   #missed: (Missed & { readonly firstMs: number; readonly lastMs: number }) | undefined;
   #isChecking = false;
@@ -64,7 +64,9 @@ export class UnpayableAlarm {
     const request = amountMsat === undefined ? 'a request' : `a request for ${formatMsat(amountMsat)}`;
     this.#parts.alarms.raise('inbound_low', 'payers', {
       message: `a payer was turned away: ${request} cannot be paid ${obstacle.reason}`,
-      advice: obstacle.advice,
+      // The default advice is to buy a channel, which a node with a validating signer cannot do.
+      advice:
+        obstacle.advice ?? (this.#parts.remoteSigner && "spend from a channel, or ask a node's operator for a channel"),
       isMild: true,
     });
   }

@@ -27,7 +27,7 @@ import { closingTree } from '../closing/closing-tree.ts';
 import type { EndingEntries } from '../closing/ending-entries.ts';
 import { hereOf, pendingOf, subjectOf } from '../closing/pending-api.ts';
 import { whyOf } from '../closing/why.ts';
-import { isWorking } from '../cover-view.ts';
+import { isWorking, signerCover } from '../cover-view.ts';
 import type { EndingParts } from '../reads.ts';
 import { commitmentsOf } from './commitment-views.ts';
 import { dualFundingView } from './dual-funding-views.ts';
@@ -108,7 +108,7 @@ export function detailOf(
     limits: { local: limitsOf(data.local), ...(data.remote && { remote: limitsOf(data.remote) }) },
     policies: policiesOf(node, data, value),
     htlcs: htlcViews(settlementOf(shown.snapshot, committed).pending),
-    ...(live && data.fundingSpend === undefined && { cover: channelCover(node.towers.list(), live) }),
+    ...(live && data.fundingSpend === undefined && { cover: coverView(node, live) }),
     ...(data.fundingSpend && { closingTxid: txidOf(data.fundingSpend.transaction) }),
     ...(pending && { pending }),
     ...(why && { why }),
@@ -179,6 +179,11 @@ function followingOf(
 const txidOf = (transaction: Uint8Array): string => Transaction.fromBuffer(transaction).getId();
 
 type ChannelCover = NonNullable<Output<'channel'>['cover']>;
+
+const coverView = ({ remoteSigner, towers }: ApiNode, channel: LiveChannel): ChannelCover =>
+  remoteSigner === undefined
+    ? channelCover(towers.list(), channel)
+    : { ...signerCover(remoteSigner.info()), towers: [] };
 
 /** Says which of the node's towers would punish the peer of a channel whose funding is not spent. */
 export function channelCover(all: readonly TowerStanding[], channel: LiveChannel): ChannelCover {

@@ -23,6 +23,7 @@ import type { ApiNode } from '../../core-parts.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
 import type { EndingParts, OwnChannels } from '../reads.ts';
+import { adviceWithSigner, signerCodeOf } from '../signer-advice.ts';
 import { streamTransactions, streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
 import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
@@ -97,10 +98,12 @@ function otherTransactions(node: ApiNode, channels: Pending['channels']): Pendin
 export function alarmsOf(node: ApiNode): AlarmView[] {
   return node.alarms.list().map((alarm) => {
     const { code, message, channelIndex, sinceMs, isMild } = alarm;
-    const advice = adviceOn(alarm);
+    const advice = node.remoteSigner === undefined ? adviceOn(alarm) : adviceWithSigner(alarm);
+    const signerCode = signerCodeOf(alarm);
     const channel = channelIndex === undefined ? undefined : node.channels.get(channelIndex);
     return {
       code,
+      ...(signerCode !== undefined && { signerCode }),
       message,
       ...(channel && { channelId: hexOf(channelIdOf(channel.data)) }),
       sinceMs,

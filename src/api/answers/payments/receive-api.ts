@@ -43,8 +43,9 @@ export function receiveApi(
     receive: async ({ withoutOffer, ...terms }) => {
       const invoice = await api().invoice(terms);
       const offered = withoutOffer === true ? {} : await offerFor(invoice);
-      const ways = { address: (await api().newaddress({})).address, ...offered, ...invoice };
-      return { uri: uriOf(ways), ...ways };
+      const { address, addressWarning } = await api().newaddress({});
+      const ways = { address, ...offered, ...invoice };
+      return { uri: uriOf(ways), ...ways, ...(addressWarning !== undefined && { addressWarning }) };
     },
     dnsrecord: async ({ address: given, public: isPublic }) => {
       const address = given.replace('₿', '');

@@ -19,6 +19,7 @@ import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { TowerTransport } from '../../../lightning/network/tower-transport.ts';
 import { withinSignerLimits } from './api-limits.ts';
+import { chainProblemOf } from './chain-problem.ts';
 import type { RemoteKeys } from './keys.ts';
 import { pendingOf, SignerLink, type Pending, type Refused } from './link.ts';
 import { OfferForecast, type OfferRefusal } from './offers.ts';
@@ -146,10 +147,12 @@ export class LinkedSigner implements RemoteSigner {
 
   info(): SignerInfo {
     const { state, status, problem, signs } = this.#link;
+    const chainProblem = signs && status !== undefined ? chainProblemOf(status, this.#node.feed.height) : undefined;
     return {
       address: this.#where,
       state,
       ...(!signs && state !== 'catchingUp' && { problem }),
+      ...(chainProblem !== undefined && { chainProblem }),
       numRequests: this.#link.queued.length,
       ...(status && {
         blockHeight: status.height,

@@ -52,7 +52,13 @@ export function Receive({ client }: { readonly client: NodeClient }) {
             client={client}
             invoice={made}
             link={link}
-            warnings={[made.jit && priceNotice(made.jit), made.inboundWarning, made.reserveWarning, named]}
+            warnings={[
+              made.jit && priceNotice(made.jit),
+              made.inboundWarning,
+              made.reserveWarning,
+              link?.addressWarning,
+              named,
+            ]}
           />
         );
       }}

@@ -10,7 +10,7 @@ import { Check, Field } from '../ui/action.tsx';
 import { Badge } from '../ui/badge.tsx';
 import { Scannable } from '../ui/code.tsx';
 import { DialogButton, Result } from '../ui/dialog.tsx';
-import { Loaded } from '../ui/states.tsx';
+import { Loaded, Warnings } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
 import { feerateField, listField, quoteOfLink, satField } from './fields.ts';
 import { withdrawalQuote } from './quotes.ts';
@@ -30,10 +30,14 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
   useEffect(() => () => loader.end(), [loader]);
   return (
     <Result>
-      <p>Send bitcoin to this address of the node's on-chain wallet.</p>
       <Loaded from={loader}>
-        {({ address }) => (
+        {({ address, addressWarning }) => (
           <>
+            {addressWarning === undefined ? (
+              <p>Send bitcoin to this address of the node's on-chain wallet.</p>
+            ) : (
+              <Warnings texts={[addressWarning]} />
+            )}
             <Scannable scheme="bitcoin:" text={address} what="address" />
             <div role="status" class="asked">
               <Arrivals client={client} address={address} otherwise="Waiting for a confirmed deposit" />

@@ -15,6 +15,7 @@ import { replace, route, routeNode } from '../../api/location.ts';
 import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/server.ts';
 import type { NodeClient } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
+import { nodeInfo } from '../../state/node-info.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Badge } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
@@ -166,7 +167,7 @@ function Head(props: {
         <div class="end buttons">
           {splice !== undefined && <ReplaceFunding client={client} what="splice" of={splice} />}
           {dualFunding !== undefined && <ReplaceFunding client={client} what="funding" of={dualFunding} />}
-          {state === 'normal' && splice === undefined && (
+          {state === 'normal' && splice === undefined && nodeInfo.value?.signer === undefined && (
             <>
               <SpliceIn client={client} channel={detail} peerName={peerName} />
               <SpliceOut client={client} channel={detail} peerName={peerName} />

@@ -6,7 +6,7 @@ import { Deposit } from '../../actions/wallet-actions.tsx';
 import { route, routeNode } from '../../api/location.ts';
 import { isTowerOnly, nodeClient } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
-import { notLeading } from '../../state/node-info.ts';
+import { nodeInfo, notLeading } from '../../state/node-info.ts';
 import { withCode } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
 
@@ -72,11 +72,13 @@ export function Alarms({
 }
 
 function Remedy({ alarm: { code, channelId }, node }: { readonly alarm: Alarm; readonly node: string | undefined }) {
-  const [view, text] = PAGES[code] ?? [];
+  // A node with a validating signer cannot buy channels, and its deposit addresses come from the signer's machine.
+  const hasSigner = nodeInfo.value?.signer !== undefined;
+  const [view, text] = (hasSigner && code === 'inbound_low' ? undefined : PAGES[code]) ?? [];
   const of = node === undefined ? {} : { node };
   return (
     <div class="buttons">
-      {NEED_COINS.includes(code) && <Deposit client={nodeClient(node)} />}
+      {NEED_COINS.includes(code) && !hasSigner && <Deposit client={nodeClient(node)} />}
       {view !== undefined && view !== route.value?.view && (
         <a class="button" href={formatRoute({ view, ...of })}>
           {text}

@@ -1,5 +1,6 @@
 /** Leads the owner of a new node to its first payment. */
 import type { ComponentChildren } from 'preact';
+import { depositAddress } from '../../../../common/deposit-address.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { DownloadBackup, lastDownload } from '../../actions/backup-actions.tsx';
 import { OpenChannel } from '../../actions/channel-actions.tsx';
@@ -10,6 +11,7 @@ import type { NodeClient, Output } from '../../api/types.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Panel } from '../../ui/panel.tsx';
+import { withCode } from '../../ui/states.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 
 const STAGES = ['Deposit', 'Channel', 'Backup', 'Inbound liquidity', 'First payment'] as const;
@@ -58,6 +60,14 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
         title: 'wait for the deposit',
         text: 'The deposit needs more confirmations before it can fund a channel.',
       };
+    if (onchain.hasSigner)
+      return {
+        stage: 'Deposit',
+        title: 'deposit bitcoin',
+        text: withCode(
+          `The node needs on-chain funds to open a channel and to pay on-chain fees. Send them to ${depositAddress(true)}.`,
+        ),
+      };
     return {
       stage: 'Deposit',
       title: 'deposit bitcoin',
@@ -91,8 +101,8 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
     };
   const text = (
     <>
-      The node can send, but not yet receive. Spend from a channel, {buy}, or ask a peer to open one to{' '}
-      <Id of={nodeId} what="node id" />.
+      The node can send, but not yet receive. Spend from a channel, {!onchain.hasSigner && <>{buy}, </>}or ask a peer to
+      open one to <Id of={nodeId} what="node id" />.
     </>
   );
   return { stage: 'Inbound liquidity', title: 'get inbound liquidity', text };

@@ -13,15 +13,17 @@ const leftOf = (leftSat: string | undefined, limitSat: string | undefined): stri
 export function SignerPanel() {
   const signer = nodeInfo.value?.signer;
   if (signer === undefined) return null;
-  const { state, problem } = signer;
-  const tone = state === 'signing' ? 'good' : state === 'catchingUp' ? 'warn' : 'bad';
-  const label = problem === undefined ? state.replace('Up', ' up') : 'unreachable';
+  const { state, problem, chainProblem } = signer;
+  const trouble = problem ?? chainProblem;
+  const tone = state === 'signing' && trouble === undefined ? 'good' : state === 'catchingUp' ? 'warn' : 'bad';
+  const label =
+    trouble === undefined ? state.replace('Up', ' up') : problem === undefined ? 'out of sync' : 'unreachable';
   return (
     <Panel title="Validating signer" aside={<Badge tone={tone}>{label}</Badge>}>
       <Facts
         pairs={{
           Address: signer.address,
-          Problem: problem && harmless(problem, 200),
+          Problem: trouble && harmless(trouble, 200),
           'Payments left': leftOf(signer.remainingSat, signer.dailyLimitSat),
           'Fees left': leftOf(signer.remainingFeeSat, signer.dailyFeeLimitSat),
           'New channels left': signer.remainingChannels,
