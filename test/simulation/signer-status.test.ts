@@ -84,7 +84,7 @@ describe('breach cover with a validating signer', () => {
     const alarms = new ChainAlarms(signer.signer.alarms, 'signer');
     alarms[how]('the cause');
     await mesh.runFor(HEARTBEAT_MS);
-    await expectCover(/out of sync.*the cause.*bitcoind/);
+    await expectCover(/out of sync: the signer[^:]*\. What to do.*bitcoind/);
     alarms[how](undefined);
     await mesh.runFor(HEARTBEAT_MS);
     await expectCover();
@@ -122,7 +122,7 @@ describe("a signer's alarms", () => {
 
     new ChainAlarms(alarms, 'signer').away('connection refused');
     await mesh.runFor(HEARTBEAT_MS);
-    expect((await doctor()).signer).toMatch(/^failed.*connection refused;.*penalty;.*refusal a.* → .*bitcoind runs/);
+    expect((await doctor()).signer).toMatch(/^failed.*backend is unavailable.*penalty;.*refusal a.* → .*bitcoind runs/);
     const { shown } = firstAlarms((await api.overview({})).alarms);
     expect(shown.at(-1)).toMatchObject({ signerCode: 'chain_away', advice: expect.stringContaining('bitcoind') });
   });

@@ -31,19 +31,20 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
   return (
     <Result>
       <Loaded from={loader}>
-        {({ address, addressWarning }) => (
-          <>
-            {addressWarning === undefined ? (
+        {({ address, addressWarning }) =>
+          // A code below the warning would look like the signer's own address.
+          addressWarning !== undefined ? (
+            <Warnings texts={[addressWarning]} />
+          ) : (
+            <>
               <p>Send bitcoin to this address of the node's on-chain wallet.</p>
-            ) : (
-              <Warnings texts={[addressWarning]} />
-            )}
-            <Scannable scheme="bitcoin:" text={address} what="address" />
-            <div role="status" class="asked">
-              <Arrivals client={client} address={address} otherwise="Waiting for a confirmed deposit" />
-            </div>
-          </>
-        )}
+              <Scannable scheme="bitcoin:" text={address} what="address" />
+              <div role="status" class="asked">
+                <Arrivals client={client} address={address} otherwise="Waiting for a confirmed deposit" />
+              </div>
+            </>
+          )
+        }
       </Loaded>
     </Result>
   );
