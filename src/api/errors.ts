@@ -76,12 +76,7 @@ const known: readonly {
   {
     code: /^signer_limit$/,
     kind: 'refused',
-    hint: "on the signer's machine, allow this payment with `runnel signer approve <invoice>`, or raise daily_limit_sat in signer.toml and restart the signer; or wait until earlier payments are 24 hours old",
-  },
-  {
-    code: /^broadcast_rejected$/,
-    message: /^the signer refuses .*rule spending_limit/,
-    hint: "on the signer's machine, allow this withdrawal with `runnel signer approve <address>`, and try again",
+    hint: "on the signer's machine, allow this with `runnel signer approve <invoice or address>`, or raise daily_limit_sat in signer.toml and restart the signer; or wait until earlier payments are 24 hours old",
   },
   { code: /^signer_/, kind: 'refused' },
   { code: /^postgres_/, kind: 'unavailable' },

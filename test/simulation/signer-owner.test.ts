@@ -30,13 +30,13 @@ describe('an approval', () => {
       amountMsat: 500_000_000n,
       description: 'rent',
     });
-    await expect(paid(mesh, bob, { invoice })).rejects.toThrow('runnel signer approve');
+    await expect(paid(mesh, bob, { invoice })).rejects.toMatchObject({ code: 'signer_limit' });
     await asOwner(line, { type: 'approve', kind: 'payment', subject: bytesOf(paymentHash), amountMsat: 500_000_000n });
     await expect(pay(bob, carol, 500_000n)).rejects.toThrow('spending_limit');
     expect((await paid(mesh, bob, { invoice })).status).toBe('succeeded');
 
     const withdrawal = { address: STRANGER, amountSat: 300_000n };
-    await expect(api.withdraw(withdrawal)).rejects.toThrow('runnel signer approve');
+    await expect(api.withdraw(withdrawal)).rejects.toMatchObject({ code: 'signer_limit' });
     await asOwner(line, { type: 'approve', kind: 'withdrawal', subject: THIEFS_ADDRESS, amountMsat: 300_000_000n });
     await api.withdraw(withdrawal);
     await quiet(mesh);

@@ -2,7 +2,6 @@
 /** Whatever a signer refuses an honest node, it costs that payment or that feerate, and never the channel. */
 import { describe, expect, it, vi } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
-import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
 import { OfferForecast } from '../../src/features/signer/node/offers.ts';
 import { channelOf, mine, quiet, usable } from '../harness/endings/endings.ts';
 import { apiOf, paid } from '../harness/offers/offer-mesh.ts';
@@ -136,7 +135,6 @@ describe('a node whose signer has its own limits', () => {
     const { invoice } = await apiOf(mesh, carol).invoice({ amountMsat: 200_000_000n, description: 'unbacked' });
     expect((await paid(mesh, alice, { invoice, maxParts: 1 })).status).toBe('failed');
     expect(signer.signer.alarms.list().filter(({ code }) => code === 'signer_refused')).toEqual([]);
-    await mesh.settle();
-    expect(faultsOf(mesh).filter((fault) => !fault.includes('fee_reserve_low'))).toEqual([]);
+    await usable(mesh);
   });
 });

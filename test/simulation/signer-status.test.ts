@@ -166,8 +166,8 @@ describe('the advice of a node with a validating signer', () => {
 
   it('names the command that approves a payment or a withdrawal above the limit', async () => {
     const { api, invoiceOf } = await pair();
-    expect(await hintOfCall(api.pay({ invoice: await invoiceOf(50_000n) }))).toContain('signer approve <invoice>');
-    expect(await hintOfCall(api.withdraw({ address: ELSEWHERE, amountSat: 50_000n }))).toContain('approve <address>');
+    expect(await hintOfCall(api.pay({ invoice: await invoiceOf(50_000n) }))).toContain('signer approve <invoice');
+    expect(await hintOfCall(api.withdraw({ address: ELSEWHERE, amountSat: 50_000n }))).toContain('or address>');
   });
 
   it('leaves a breach to the signer', async () => {

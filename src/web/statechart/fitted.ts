@@ -152,7 +152,7 @@ function htlcPlan({ shapes: all }: View): Plan {
     }
     arrows[`free > ${loop[0]}`] = `M${left - 32} 58V94@${left - 32} 73`;
     arrows[`${loop[0]} > free`] = `M${left + 34} 94V58@${left + 34} 78`;
-    if (side === 0) arrows[`${loop[1]} > ${loop[0]}`] = `M${left + 44} 153V117@${left + 60} 141`;
+    if (side === 0) arrows[`${loop[1]} > ${loop[0]}`] = `M${left + 48} 153V117@${left + 48} 135`;
     arrows[`${loop[4]} > ${loop[5]}`] = `M${left - 20} 353V391H${right + 20}V353`;
     arrows[`${loop[5]} > ${loop[4]}`] = `M${right - 6} 353V371H${left + 6}V353`;
   }

@@ -17,6 +17,7 @@ import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-signer.ts';
 import { signerRules, type Rule, type SignerPolicy } from '../../../src/features/signer/rules.ts';
 import { fieldsOf, settingsOf, unusualFields, theftOf, theftSchema, variationOf, type Theft } from './moves.ts';
+import { removeRules } from './removed-rules.ts';
 import { Thief } from './thief.ts';
 
 /** Small limits leave little room in which a theft could hide. */
@@ -26,6 +27,7 @@ const POLICY: SignerPolicy = {
   dailyChannels: 2,
   maxForwardsSat: 220_000n,
   maxCommitmentFeeSat: 30_000n,
+  maxHtlcs: 483,
   minToSelfDelay: 12,
   minDepth: 3,
 };
@@ -40,11 +42,12 @@ const NO_PAYMENTS = { seed: 0, numPayments: 0, numPaid: 0, journals: [], skipped
 export async function playTheft(theft: Theft, options: PlayOptions = {}, removedRule?: Rule): Promise<Outcome> {
   const mesh = new Mesh({ seed: 'thief', nodes: [], isStrict: false, hasBlockNotices: true });
   const dailyFeeLimitSat = settingsOf(theft).grabs ? 1_000_000n : POLICY.dailyFeeLimitSat;
+  let restore = (): void => {};
   try {
     const signer = Object.assign(new MeshSigner(mesh, 'victim'), {
       policy: { ...POLICY, dailyFeeLimitSat },
-      removedRule,
     });
+    restore = removeRules(signer, removedRule ? [removedRule, 'holdings'] : []);
     const thief = await setUp(mesh, signer, theft);
     const [startHeight, startMs, skewMs] = [mesh.chain.height, mesh.clock.now(), signer.clockSkewMs];
     const channels = [...signer.signer.context.channels.all()];
@@ -68,7 +71,7 @@ export async function playTheft(theft: Theft, options: PlayOptions = {}, removed
     const robbed = `the owner has lost ${formatSat(lostSat)}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}`;
     const faults = [...mesh.problems, ...(lostSat > limitsSat + feesSat ? [robbed] : [])];
     const { sent, reached } = thief.requester;
-    const unchargedSat = lostSat - feesSat - paidSat - toSatFloor(signer.signer.context.store.used('payments'));
+    const unchargedSat = lostSat - feesSat - paidSat - toSatFloor(signer.signer.context.store.usage.used('payments'));
     // The search builds on each unusual value that the signer has accepted, and on the highest loss so far.
     const closeness = {
       ...Object.fromEntries(accepted.map((name) => [name, 1])),
@@ -87,6 +90,7 @@ export async function playTheft(theft: Theft, options: PlayOptions = {}, removed
     const faults = [...mesh.problems, `the run was aborted: ${error instanceof Error ? error.stack : String(error)}`];
     return { ...NO_PAYMENTS, faults, numSteps: theft.moves.length, simulatedMs: 0, story: mesh.story() };
   } finally {
+    restore();
     mesh.end();
   }
 }

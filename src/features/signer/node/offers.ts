@@ -71,8 +71,7 @@ export class OfferForecast {
     if (!signs) return { code: 'signer_unreachable', reason: `the signer is unreachable: ${why}` };
     if (chargeMsat <= this.remainingMsat) return undefined;
     const left = `the signer's daily_limit_sat leaves ${formatSat(toSatFloor(this.remainingMsat))} (rule spending_limit)`;
-    const advice = what.includes('forward') ? '' : ": allow it with `runnel signer approve` on the signer's machine";
-    return { code: 'signer_limit', reason: `${what} costs ${formatSat(toSatCeil(chargeMsat))}, and ${left}${advice}` };
+    return { code: 'signer_limit', reason: `${what} costs ${formatSat(toSatCeil(chargeMsat))}, and ${left}` };
   }
 
   check(channel: LiveChannel, add: AddHtlcCommand): OfferRefusal | undefined {

@@ -39,8 +39,8 @@ const hasEvent = ({ reasons }: LaidOutLink, event: string): boolean =>
 /** Follows an HTLC from its first event until its slot is free again. */
 function htlcCycle({ links }: View, event: string): LaidOutLink[] {
   const cycle = links.filter((link) => hasEvent(link, event));
-  for (const { to } of cycle)
-    if (to !== 'htlc.free') cycle.push(...links.filter((link) => link.from === to && !hasEvent(link, 'disconnected')));
+  const onward = links.filter((link) => !hasEvent(link, 'disconnected') && !hasEvent(link, 'signatureRefused'));
+  for (const { to } of cycle) if (to !== 'htlc.free') cycle.push(...onward.filter(({ from }) => from === to));
   return cycle;
 }
 

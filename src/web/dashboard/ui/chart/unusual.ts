@@ -11,6 +11,7 @@ const UNUSUAL_EVENTS = new Set([
   'preimageSeen',
   'tx_abort',
   'openingAborted',
+  'signatureRefused',
 ]);
 const UNUSUAL_GUARDS = new Set([
   'isUnfunded',
