@@ -175,6 +175,16 @@ describe('the daily limits', () => {
     expect(bench.context.ledger.remaining('payments')).toBe(40_000_000n);
   });
 
+  it('count a close that was signed before the funding transaction on that day too', async () => {
+    const bench = await Bench.start();
+    const draft = bench.draft({ by: 'node' });
+    await bench.begin(draft);
+    expect(await bench.close(draft.index, { feeSatoshis: 40_000n })).toBe('done');
+    bench.signer.clockSkewMs += DAY_MS;
+    expect(await bench.spend(draft.funding)).toBe('done');
+    expect(bench.context.ledger.remaining('fees')).toBe(9_000_000n);
+  });
+
   it('refuse the sixth channel of a batch before its peer signs', async () => {
     const bench = await Bench.start();
     const verdicts = [];

@@ -193,6 +193,11 @@ export class Wallet implements SweepWallet {
     return this.#store.transaction(txid) !== undefined;
   }
 
+  /** Returns undefined if the transaction is unconfirmed or unknown. */
+  confirmationHeight(txid: DisplayTxid): number | undefined {
+    return this.#store.transaction(txid)?.blockHeight;
+  }
+
   isPaidBy({ outs }: Transaction): boolean {
     return outs.some(({ script }) => this.owns(script));
   }

@@ -6,7 +6,7 @@ import { fundingScriptOf } from '../../../machines/channel/dual-funding/funding-
 import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { Approval, RequestOf } from '../../../protocols/signer/messages.ts';
-import { sumOf, toMsat, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { maxOf, sumOf, toMsat, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { addressOfScript, bitcoinNetwork } from '../../bitcoin/wallet/address.ts';
 import { dustLimit, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
@@ -61,9 +61,12 @@ export function spend(context: SignerContext, request: RequestOf<'spend'>): Spen
   // A transaction must neither replace nor pin one of the sweeper's transactions.
   rules.check(
     'wallet_inputs',
-    utxos.length === inputs.length && utxos.every((utxo) => utxo.confirmations > 0 || store.hasSpend(utxo.txid)),
+    utxos.length === inputs.length,
     () => 'an input is not a free UTXO of the wallet: the signer does not replace transactions by RBF',
   );
+  // After a reorg, an honest node asks for this too.
+  if (utxos.some((utxo) => utxo.confirmations === 0 && !store.hasSpend(utxo.txid)))
+    throw new Refusal('signer_behind', "an input is not confirmed on the signer's chain");
   const feeSat =
     sumOf(inputs.map((input) => wallet.utxoSat(input))) - sumOf(request.outputs.map(({ amountSat }) => amountSat));
   wallet.signInputs(transaction);
@@ -110,10 +113,16 @@ function charge(context: SignerContext, transaction: Transaction, feeSat: Sat): 
     payees.push(`${formatSat(value)} to ${addressOfScript(subject, bitcoinNetwork(context.chainName))}`);
     sentSat += value;
   }
-  for (const { data } of funded) paidMsat += toMsat(data.fundingSatoshis) - data.toLocalMsat;
+  // What a channel has given away before its funding leaves the wallet only now, and so is charged now.
+  let closesMsat = 0n;
+  for (const { index, data } of funded) {
+    const { payoutSat = data.fundingSatoshis } = store.channel(index) ?? {};
+    paidMsat += toMsat(data.fundingSatoshis) - data.toLocalMsat;
+    closesMsat += maxOf(data.toLocalMsat - toMsat(payoutSat), 0n);
+  }
   // A thief could split the wallet into UTXOs that are not worth spending, so each further UTXO costs its fee now.
   const numAdded = Math.max(transaction.outs.filter(isOwn).length - transaction.ins.length, 0);
-  const feeMsat = toMsat(feeSat + feeOf(numAdded * INPUT_WEIGHT, feerates.estimatePerKw));
+  const feeMsat = closesMsat + toMsat(feeSat + feeOf(numAdded * INPUT_WEIGHT, feerates.estimatePerKw));
   ledger.expectRoom('channels', BigInt(funded.length), 'the funding transaction cannot be signed');
   ledger.expectRoom('payments', paidMsat, 'a payment on chain');
   ledger.expectRoom('fees', feeMsat, 'the fee of the transaction');

@@ -4,6 +4,7 @@ import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/
 import { isForceable } from '../../../../machines/channel/lifecycle.ts';
 import { highestPendingFeerate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { toHostPort } from '../../../../protocols/gossip/node-address.ts';
+import { displayTxid } from '../../../../protocols/hex.ts';
 import { MAX_POINTS, standings, type Standing } from '../../../../protocols/signer/messages.ts';
 import { sumOf, toMsat, toSatFloor } from '../../../../protocols/units.ts';
 import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
@@ -14,6 +15,7 @@ import type { SignerInfo } from '../../../api/contract/node.ts';
 import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
 import { withResolvers } from '../../../common/runtime/with-resolvers.ts';
+import { counted } from '../../../common/text.ts';
 import type { Recovery } from '../../../lightning/backup/backups.ts';
 import { nameOf } from '../../../lightning/chain/onchain-resolver.ts';
 import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
@@ -36,6 +38,7 @@ const SPARE_POINTS = 8;
 const MIN_POINTS_AHEAD = 6;
 /** The signer signs no transaction of the wallet if it is more blocks behind. */
 const MAX_LAG = 2;
+const LAG_PATIENCE_MS = 20_000;
 /** A restart of the signer takes less, and raises no alarm. */
 const PATIENCE_MS = 10_000;
 /** An alarm about the limit, or about a refusal that blocks no channel, stays for this long. */
@@ -166,12 +169,15 @@ export class LinkedSigner implements RemoteSigner {
   /** Resolves when the signer has signed a transaction of the wallet. The signer broadcasts it. */
   async spend(transaction: Transaction): Promise<void> {
     // The signer has another chain backend, and may not have seen the block with the inputs yet.
-    const isBehind = (): boolean => this.#link.signs && this.#lag > 0;
-    for (let waitedMs = 0; isBehind() && waitedMs < PATIENCE_MS; waitedMs += 50) await this.#tasks.sleep(50);
+    const heights = transaction.ins.map(({ hash }) => this.#node.wallet.confirmationHeight(displayTxid(hash)) ?? 0);
+    const isBehind = (): boolean =>
+      this.#lag > MAX_LAG || heights.some((height) => height > (this.#link.status?.height ?? 0));
+    for (let waitedMs = 0; this.#link.signs && isBehind() && waitedMs < LAG_PATIENCE_MS; waitedMs += 50)
+      await this.#tasks.sleep(50);
     const txid = transaction.getId();
     const unreachable = (): Error => new ChainUnavailableError(`the signer is unreachable: ${this.#link.problem}`);
     if (!this.#link.signs) throw unreachable();
-    if (this.#lag > MAX_LAG) throw new ChainUnavailableError(this.#lagText);
+    if (isBehind()) throw new ChainUnavailableError(this.#lagText);
     return new Promise((resolve, reject) => {
       const onRefused = (refusal: Refused): boolean => {
         this.#refused(undefined, refusal);
@@ -232,7 +238,7 @@ export class LinkedSigner implements RemoteSigner {
   }
 
   get #lagText(): string {
-    return `the node's signer is ${this.#lag} blocks behind: check its bitcoind, and try again`;
+    return `the node's signer is ${counted(this.#lag, 'block')} behind: check its bitcoind, and try again`;
   }
 
   /** Compares the two sides' channels, each time that the node has reached its signer. */
