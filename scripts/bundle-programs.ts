@@ -8,7 +8,6 @@ import { build, type Metafile, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
 import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
-import { fewPackages } from './bundling/few-packages.ts';
 import { keyChecks } from './bundling/key-checks.ts';
 import { lazyHttp } from './bundling/lazy-http.ts';
 import { leftOut } from './bundling/left-out.ts';
@@ -69,10 +68,15 @@ const sharedErrors: Plugin = {
   },
 };
 
+const PLUGINS: readonly Plugin[] = [ownUrls, sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp];
+
 const outputs: Metafile['outputs'] = {};
 
 /** Bundles the sources with shared chunks, and returns the files that went into them. */
-async function bundle(sources: Readonly<Record<string, string>>, first: readonly Plugin[] = []): Promise<string[]> {
+async function bundle(
+  sources: Readonly<Record<string, string>>,
+  plugins: readonly Plugin[] = PLUGINS,
+): Promise<string[]> {
   const { metafile } = await build({
     entryPoints: Object.entries(sources).map(([out, source]) => ({
       out,
@@ -93,7 +97,7 @@ async function bundle(sources: Readonly<Record<string, string>>, first: readonly
     minifyWhitespace: true,
     lineLimit: 120,
     legalComments: 'none',
-    plugins: [...first, ownUrls, sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp],
+    plugins: [...plugins],
     metafile: true,
     logLevel: 'warning',
   });
@@ -110,7 +114,8 @@ rmSync(OUT, { recursive: true, force: true });
 // Shared with the others, the daemon's code would be split into four times as many files, which take time and memory.
 const { runneld, signer, ...otherPrograms } = programSources;
 const inputs = [await bundle({ runneld }), await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS })];
-const ofSigner = await bundle({ signer }, [fewPackages]);
+// Plugins replace or rewrite modules, and the process with the seed must run the source that an auditor reads.
+const ofSigner = await bundle({ signer }, []);
 inputs.push(ofSigner);
 recordInputs('signer', ofSigner);
 writeFileSync(join(OUT, 'LICENSES.txt'), licences(inputs.flat()));

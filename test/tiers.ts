@@ -26,6 +26,7 @@ export const WITH_PROCESSES_IN_CI: readonly string[] = [
   'test/e2e/released-log.test.ts',
   'test/e2e/released.test.ts',
   'test/e2e/restore.test.ts',
+  'test/e2e/signer-bundle.test.ts',
   'test/e2e/signer.test.ts',
   'test/e2e/tutorial.test.ts',
   'test/interop/endings-ldk.test.ts',

@@ -1,6 +1,6 @@
 /**
- * The program behind `runnel signer run`. It has a bundle of its own, so that the process with the seed loads no
- * libp2p, no HTTP server and few packages.
+ * The program behind `runnel signer run`. It has a bundle of its own, so that the process with the seed loads only
+ * what this file imports: no libp2p and no HTTP server. The build replaces no module in that bundle.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

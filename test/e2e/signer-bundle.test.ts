@@ -1,34 +1,35 @@
-import { createRequire } from 'node:module';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { runInThisContext } from 'node:vm';
-import { build } from 'esbuild';
+import { build, type Metafile } from 'esbuild';
 import { expect, it } from 'vitest';
-import { sha256 } from '../../protocols/crypto/hash.ts';
-import { noble } from '../../protocols/crypto/noble.ts';
-import { fewPackages } from '../../scripts/bundling/few-packages.ts';
+import { INPUTS_FOLDER } from '../../scripts/bundling/bundled-packages.ts';
+import { programSources } from '../../src/devnet/cluster/programs.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
-type Curve = typeof import('../../protocols/crypto/secp256k1.ts');
+const PROGRAM = 'dist/programs/signer.js';
 
-it("both builds of libsecp256k1 in the signer's bundle can derive a revocation key", async () => {
+/** Lists each bundled file with the size of its code in the program, so that a rewritten module shows too. */
+const contentsOf = ({ outputs }: Metafile): unknown => outputs[PROGRAM]!.inputs;
+
+it("the signer's bundle has the modules that its source imports, and none is replaced", async () => {
   compilePrograms();
-  const entry = join(repo, 'dist/protocols/crypto/secp256k1.js');
-  const { outputFiles } = await build({
-    entryPoints: [entry],
+  const shipped = JSON.parse(readFileSync(join(repo, INPUTS_FOLDER, 'programs.json'), 'utf8')) as Metafile;
+  const { metafile } = await build({
+    absWorkingDir: repo,
+    entryPoints: { signer: join(repo, 'dist', programSources.signer) },
+    outdir: 'dist/programs',
+    external: ['@photostructure/sqlite', 'secp256k1', 'tiny-secp256k1', 'socks'],
     bundle: true,
-    write: false,
+    splitting: true,
     platform: 'node',
-    format: 'iife',
-    globalName: 'curve',
-    define: { 'import.meta.url': JSON.stringify(pathToFileURL(entry).href) },
-    plugins: [fewPackages],
+    target: 'node20.19',
+    format: 'esm',
+    minifyWhitespace: true,
+    lineLimit: 120,
+    legalComments: 'none',
+    metafile: true,
+    write: false,
   });
-  const load = runInThisContext(`(require) => { ${outputFiles[0]!.text}; return curve; }`) as (from: unknown) => Curve;
-  const { libsecp256k1, loadWasm } = load(createRequire(entry));
-  for (let seed = 0; seed < 64; seed++) {
-    const [a, b] = [sha256(Uint8Array.of(seed, 0)), sha256(Uint8Array.of(seed, 1))];
-    const products = [libsecp256k1, loadWasm()].map((library) => library?.multiplyScalars(a, b));
-    expect(products).toEqual([noble.multiplyScalars(a, b), noble.multiplyScalars(a, b)]);
-  }
+  expect(contentsOf(shipped)).toEqual(contentsOf(metafile));
+  expect(Object.keys(metafile.inputs).filter((file) => /libp2p|fastify|\/ws\/|http.*server/i.test(file))).toEqual([]);
 });

@@ -24,7 +24,6 @@ const CAPACITY_SAT = 2_000_000n;
 const PUSH_SAT = 800_000n;
 /** No close in these tests costs more in fees. */
 const MAX_FEES_SAT = 20_000n;
-const MAX_PACKAGES = 15;
 /** Nobody has the key. */
 const ELSEWHERE = 'bcrt1qqurswpc8qurswpc8qurswpc8qurswpc8dxm0gk';
 
@@ -332,9 +331,7 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
     expect(portsOf(signer.pid!).map((port) => `127.0.0.1:${port}`)).toEqual([signer.address]);
   });
 
-  it(`has a signer that has loaded at most ${MAX_PACKAGES} packages in all this, and no server`, async ({
-    annotate,
-  }) => {
+  it('has a signer that has loaded no libp2p, no HTTP server and no command line in all this', async ({ annotate }) => {
     await signer.stop();
     const { files, packages } = loadedIn(join(folder, 'loaded'));
     await annotate(`${packages.length} packages: ${packages.join(', ')}`);
@@ -342,8 +339,7 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
     expect(packages).toEqual(
       expect.arrayContaining([/^xstate@/, /^secp256k1@/].map((name) => expect.stringMatching(name))),
     );
-    expect(packages.length, packages.join(', ')).toBeLessThanOrEqual(MAX_PACKAGES);
-    expect(files.filter((file) => /libp2p|hono|express|\/ws\/|http.*server/i.test(file))).toEqual([]);
+    expect(files.filter((file) => /libp2p|fastify|commander|hono|express|\/ws\/|http.*server/i.test(file))).toEqual([]);
   });
 });
 
