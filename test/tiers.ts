@@ -20,6 +20,7 @@ export const WITH_PROCESSES_IN_CI: readonly string[] = [
   'test/e2e/daemon-memory.test.ts',
   'test/e2e/dashboard.test.ts',
   'test/e2e/imports.test.ts',
+  'test/e2e/json-output.test.ts',
   'test/e2e/kill-forwarder.test.ts',
   'test/e2e/noise-keys.test.ts',
   'test/e2e/package.test.ts',

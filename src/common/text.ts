@@ -78,9 +78,12 @@ export function section(title: string, body: string): string {
   return `${harmless(title)}\n${body.replace(/^(?=.)/gm, '  ')}`;
 }
 
+/** The API writes amounts as decimal strings too, since many readers of JSON round numbers above 2^53. */
+const bigintAsText = (_key: string, value: unknown): unknown => (typeof value === 'bigint' ? String(value) : value);
+
 /** Returns JSON for scripts. Characters that could control a terminal are escaped. */
 export function json(value: unknown): string {
-  return JSON.stringify(value, null, 2).replace(
+  return JSON.stringify(value, bigintAsText, 2).replace(
     /[\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );

@@ -16,7 +16,7 @@ import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { loadedIn, portsOf } from '../harness/cluster/footprint.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
-import { runnelIn, TestSigner, untilSigning } from '../harness/cluster/signer.ts';
+import { OWNER_COMMANDS, runnelIn, TestSigner, untilSigning } from '../harness/cluster/signer.ts';
 import { expectedGains, Traffic } from '../harness/cluster/traffic.ts';
 
 const WAITING = { timeout: 60_000, interval: 100 };
@@ -329,6 +329,12 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
 
   it.runIf(process.platform === 'linux')('has a signer that listens on one port', () => {
     expect(portsOf(signer.pid!).map((port) => `127.0.0.1:${port}`)).toEqual([signer.address]);
+  });
+
+  it.each(Object.entries(OWNER_COMMANDS))('has a signer that answers `%s --json`', async (words, [args, expected]) => {
+    const { status, said } = await runnelIn(signer.folder, ...words.split(' '), ...args, '--json');
+    expect(status, said).toBe(0);
+    expect(JSON.parse(said)).toMatchObject(expected);
   });
 
   it('has a signer that has loaded no libp2p, no HTTP server and no command line in all this', async ({ annotate }) => {

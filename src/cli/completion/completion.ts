@@ -1,5 +1,6 @@
 /** `runnel completion` prints a script that completes command lines in a shell. */
 import { Argument } from 'commander';
+import { json } from '../../common/text.ts';
 import type { LocalVerb } from '../local/local-verbs.ts';
 
 /**
@@ -66,5 +67,8 @@ export const completionVerb: LocalVerb = {
   example: 'runnel completion bash',
   args: [new Argument('<shell>', 'Shell that reads the script').choices(Object.keys(scripts))],
   options: [],
-  run: async ({ args: [shell], surroundings }) => surroundings.out(scripts[shell as Shell]),
+  async run({ args: [shell], json: asJson, surroundings }) {
+    const script = scripts[shell as Shell];
+    surroundings.out(asJson ? `${json({ shell, script })}\n` : script);
+  },
 };

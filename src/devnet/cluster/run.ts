@@ -4,6 +4,7 @@
  */
 import { RunnelError } from '../../../protocols/errors.ts';
 import { openPage } from '../../adapters/process/browser.ts';
+import { json } from '../../common/text.ts';
 import type { NetworkPlan } from '../stand-ins/saved.ts';
 import { readMeshFile } from '../testing/mesh-file.ts';
 import { HashSeeded, type Seeded } from '../testing/seeded.ts';
@@ -117,7 +118,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     }
     if (saved !== undefined && !options.check && !options.given.has('payments')) {
       // The mesh stays as it was saved.
-      if (options.json) process.stdout.write(`${JSON.stringify({ dashboard: dashboard?.link }, null, 2)}\n`);
+      if (options.json) process.stdout.write(`${json({ dashboard: dashboard?.link })}\n`);
       hasFailed = false;
     } else if (guest === undefined) {
       const tried =
@@ -299,9 +300,9 @@ async function withFailover(cluster: Cluster, report: Report, { seed }: Settings
   return { ...report, failover, problems: [...report.problems, ...failover.problems] };
 }
 
-function show(report: Report, dashboard: string | undefined, { json }: ClusterOptions, progress: Progress): void {
+function show(report: Report, dashboard: string | undefined, options: ClusterOptions, progress: Progress): void {
   process.stdout.write(
-    json ? `${JSON.stringify({ ...reportData(report), dashboard }, null, 2)}\n` : `\n${renderReport(report)}\n\n`,
+    options.json ? `${json({ ...reportData(report), dashboard })}\n` : `\n${renderReport(report)}\n\n`,
   );
   const { problems, outcomes, cheat, failover, nodes } = report;
   for (const problem of problems) progress.say(`OFF: ${problem}`);

@@ -15,6 +15,15 @@ import { account } from '../cold/cold-wallet.ts';
 
 const WAIT_MS = 60_000;
 
+/**
+ * The commands that need a running signer, each with its arguments and a part of its JSON. `test/e2e/signer.test.ts` runs
+ * them in this order, as the last thing that it asks of its signer.
+ */
+export const OWNER_COMMANDS: Readonly<Record<string, readonly [args: readonly string[], expected: object]>> = {
+  'signer status': [[], { policy: { dailyLimitSat: '10000000' }, channels: [{ capacitySat: '2000000' }] }],
+  'signer close': [['all'], {}],
+};
+
 /** Runs the compiled `runnel` to its end, and returns its exit status and all that it prints. */
 export function runnelIn(dataDir: string, ...args: readonly string[]): Promise<{ status: number; said: string }> {
   return new Promise((resolve) => {
