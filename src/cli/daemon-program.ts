@@ -4,7 +4,6 @@ import { outliveReader } from '../adapters/process/outlive-reader.ts';
 import { createLogger, setLogLevel } from '../adapters/process/pino-logger.ts';
 import { isReadByJournal, withSeverity } from '../adapters/process/systemd-log-prefix.ts';
 import { packageVersion } from '../adapters/process/version.ts';
-import { KeysError, type KeysErrorCode } from '../bitcoin/keys/errors.ts';
 import type { Logger } from '../common/logging.ts';
 import { ConfigError, loadConfig, type Config } from '../daemon/config/config.ts';
 import type { Gateway, StartNode } from '../daemon/facade.ts';
@@ -13,18 +12,12 @@ import { fatalLine } from './fatal.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
 import { optimizeWhenBusy } from './v8-settings.ts';
+import { isWrongSetting } from './wrong-setting.ts';
 import { fitYoungSpace } from './young-space.ts';
 
 /** The severity of an error in syslog. */
 const ERROR_SEVERITY = 3;
 const exitStatus = { stopped: 0, failed: 1, config: 2 } as const;
-const passphraseErrors: readonly KeysErrorCode[] = [
-  'seed_encrypted',
-  'seed_not_encrypted',
-  'wrong_passphrase',
-  'misread_passphrase',
-  'empty_passphrase',
-];
 
 export async function runDaemonProgram(readFlags: () => Flags, gateway?: Gateway): Promise<number> {
   outliveReader();
@@ -91,11 +84,6 @@ const starterFor = async ({ tower }: Config): Promise<StartNode> =>
   tower.only
     ? (await import('../daemon/start-tower.ts')).startTower
     : (await import('../daemon/start-node.ts')).startNode;
-
-/** Tells whether another start must fail in the same way, until the owner changes a setting. */
-function isWrongSetting(error: unknown): boolean {
-  return error instanceof ConfigError || (error instanceof KeysError && passphraseErrors.includes(error.code));
-}
 
 function complain(error: unknown): void {
   const line = fatalLine(error);

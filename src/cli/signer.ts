@@ -19,6 +19,7 @@ import { runSigner } from '../daemon/signer/run-signer.ts';
 import { readSignerSettings, SETTINGS_FILE } from '../daemon/signer/settings.ts';
 import { askSecret } from './ask-secret.ts';
 import { endSignal } from './signals.ts';
+import { isWrongSetting } from './wrong-setting.ts';
 
 /** The modules that the signer shares with a node name the node's settings. */
 const forSigner = (text: string): string =>
@@ -53,7 +54,8 @@ function fail(error: unknown): never {
   console.error(
     `runnel signer: ${error instanceof Error ? (isKnown ? forSigner(error.message) : error.stack) : String(error)}`,
   );
-  process.exit(isMisuse || error instanceof ConfigError ? 2 : 1);
+  // systemd does not start the signer again after status 2.
+  process.exit(isMisuse || isWrongSetting(error) ? 2 : 1);
 }
 
 async function main(): Promise<void> {

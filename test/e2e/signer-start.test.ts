@@ -28,6 +28,7 @@ it('a signer opens its encrypted seed, and keeps waiting for a bitcoind that is 
   expect(signer.child.exitCode).toBeNull();
   expect(await signer.stop()).toBe(0);
 
+  // With status 2, systemd does not try again.
   writeFileSync(passphrase, 'wrong horse\n');
-  expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 1, said: expect.stringContaining('passphrase') });
+  expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 2, said: expect.stringContaining('passphrase') });
 });
