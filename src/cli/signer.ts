@@ -1,6 +1,6 @@
 /**
- * The program behind `runnel signer run`. It has a bundle of its own, so that the process with the seed loads no
- * libp2p, no HTTP server and few packages.
+ * The program behind `runnel signer run`. It has a bundle of its own, so that the process with the seed loads only
+ * what this file imports: no libp2p and no HTTP server. The build replaces no module in that bundle.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,6 +19,7 @@ import { runSigner } from '../daemon/signer/run-signer.ts';
 import { readSignerSettings, SETTINGS_FILE } from '../daemon/signer/settings.ts';
 import { askSecret } from './ask-secret.ts';
 import { endSignal } from './signals.ts';
+import { isWrongSetting } from './wrong-setting.ts';
 
 /** The modules that the signer shares with a node name the node's settings. */
 const forSigner = (text: string): string =>
@@ -53,7 +54,8 @@ function fail(error: unknown): never {
   console.error(
     `runnel signer: ${error instanceof Error ? (isKnown ? forSigner(error.message) : error.stack) : String(error)}`,
   );
-  process.exit(isMisuse || error instanceof ConfigError ? 2 : 1);
+  // systemd does not start the signer again after status 2.
+  process.exit(isMisuse || isWrongSetting(error) ? 2 : 1);
 }
 
 async function main(): Promise<void> {
