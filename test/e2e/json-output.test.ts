@@ -67,9 +67,6 @@ const refused: Case = async (words) => {
 const CASES: Readonly<Record<string, Case>> = {
   daemon: refused,
   chain: refused,
-  'demo checkout': refused,
-  'demo shop': refused,
-  'demo radio': refused,
   'signer run': refused,
 
   init: given('--datadir ~/new --network signet --no-passphrase --words-out ~/new.words'),
@@ -167,6 +164,9 @@ const SLOW_CASES: Readonly<Record<string, Case>> = {
   'cluster restart': given('bob'),
 };
 
+/** These serve a page until they are stopped, and have no result. They ignore the option. */
+const DEMOS = ['demo checkout', 'demo shop', 'demo radio'];
+
 const withInner = (words: string, command: Command): string[] => [
   words,
   ...command.commands.flatMap((inner) => withInner(`${words} ${inner.name()}`, inner)),
@@ -178,7 +178,7 @@ it('every command of runnel has a case with --json', () => {
   const methods = verbNames
     .filter((name) => name !== 'audit')
     .map((name) => (contract[name] as VerbSpec).cli.verb ?? name);
-  const covered = [...methods, ...[CASES, SLOW_CASES, OWNER_COMMANDS].flatMap(Object.keys)];
+  const covered = [...methods, ...DEMOS, ...[CASES, SLOW_CASES, OWNER_COMMANDS].flatMap(Object.keys)];
   expect(covered.toSorted()).toEqual(verbs.flatMap(({ words, command }) => withInner(words, command)).toSorted());
 });
 

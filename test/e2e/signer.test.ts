@@ -136,21 +136,27 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
     expect(await runnelIn(dataDir, 'doctor')).toEqual({ status: 0, said: expect.stringMatching(/ok +signer/i) });
   });
 
-  it('keeps to its limit, until the owner raises that in signer.toml', async () => {
+  it('keeps to its limit, until the owner approves more, or raises it in signer.toml', async () => {
     withBob = await open(bob, alice);
     const { invoice = '' } = await bob.client.invoice({ amountMsat: 150_000_000n });
     await expect(alice.client.pay({ invoice })).rejects.toThrow(/spending_limit/);
     const withdrawal = { address: ELSEWHERE, amountSat: 150_000n };
     await expect(alice.client.withdraw(withdrawal)).rejects.toThrow(/spending_limit/);
-    expect((await runnelIn(signer.folder, 'signer', 'status')).said).toContain('Alarm signer_refused');
     expect(await chain.mempool()).toEqual([]);
 
-    signer.setPolicy({ daily_limit_sat: 10_000_000, daily_channels: 20 });
-    await restartSigner();
+    const asOwner = async (...args: string[]) => (await runnelIn(signer.folder, 'signer', ...args)).said;
+    expect(await asOwner('approve', `lightning:${invoice.toUpperCase()}`)).toContain(`to the node ${bob.id}`);
+    expect(await asOwner('approve', ELSEWHERE, '150k')).toContain('Approved');
+    expect(await asOwner('status')).toMatch(/approved +the payment[^]*a thief costs +at most [\d\s]+ sat/);
     expect(await alice.client.pay({ invoice })).toMatchObject({ status: 'succeeded' });
     await alice.client.withdraw(withdrawal);
     await confirm(1);
-    expect((await signer.report()).remaining.paymentsSat).toBe(9_700_000n);
+    expect(await asOwner('log')).toMatch(new RegExp(`owner[^]*payment[^]*paid[^]*withdrawal.*${ELSEWHERE}`));
+    expect(await signer.report()).toMatchObject({ remaining: { paymentsSat: 100_000n }, approvals: [], alarms: [] });
+
+    signer.setPolicy({ daily_limit_sat: 10_000_000, daily_channels: 20 });
+    await restartSigner();
+    await pay(alice, bob, 150_000n);
   });
 
   it('opens a channel, pays, receives and forwards, with invoices and offers', async () => {
@@ -335,6 +341,20 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
     const { status, said } = await runnelIn(signer.folder, ...words.split(' '), ...args, '--json');
     expect(status, said).toBe(0);
     expect(JSON.parse(said)).toMatchObject(expected);
+  });
+
+  it('stays locked out after a restart of its signer, which moves everything to the descriptor', async () => {
+    const [{ wallet, channels }, beforeSat] = [await signer.report(), await signer.paidOutSat()];
+    await signer.stop();
+    const late = await runnelIn(signer.folder, 'signer', 'lockout');
+    expect(late).toEqual({ status: 3, said: expect.stringContaining('when it next starts') });
+    await signer.restart();
+    const problem = async () => (await alice.client.getinfo()).signer?.problem;
+    await expect.poll(problem, WAITING).toContain('locked this node out');
+    const left = () => mine(12).then(() => signer.report());
+    await expect.poll(left, WAITING).toMatchObject({ channels: [], wallet: { confirmedSat: 0n, unconfirmedSat: 0n } });
+    const hadSat = wallet.confirmedSat + wallet.unconfirmedSat + channels[0]!.balanceSat;
+    expect((await signer.paidOutSat()) - beforeSat).toBeGreaterThan(hadSat - MAX_FEES_SAT);
   });
 
   it('has a signer that has loaded no libp2p, no HTTP server and no command line in all this', async ({ annotate }) => {

@@ -55,9 +55,7 @@ function createDemoCommand({ name, summary, description, nodes, load }: Demo): C
     .option('--port <port>', 'Port of the page (default: any free port)', integer(1, 65_535))
     .option('--no-open', 'Do not open the page in the browser')
     .addHelpText('after', `\nExample:\n  $ runnel demo ${name}`)
-    .action(async ({ port, open }: { readonly port?: number; readonly open: boolean }, command: Command) => {
-      // A script would wait for JSON that never comes. The other programs that only write a log refuse the option too.
-      if (command.optsWithGlobals().json === true) command.error("error: unknown option '--json'");
+    .action(async ({ port, open }: { readonly port?: number; readonly open: boolean }) => {
       const { runClusterProgram } = await import('../cluster/program.ts');
       const create = await load();
       const cluster = parseOptions(['--nodes', String(nodes), '--topology', 'line', '--no-open']);

@@ -21,7 +21,10 @@ const WAIT_MS = 60_000;
  */
 export const OWNER_COMMANDS: Readonly<Record<string, readonly [args: readonly string[], expected: object]>> = {
   'signer status': [[], { policy: { dailyLimitSat: '10000000' }, channels: [{ capacitySat: '2000000' }] }],
+  'signer approve': [['bcrt1qqurswpc8qurswpc8qurswpc8qurswpc8dxm0gk', '1k'], { approvals: [{ amountSat: '1000' }] }],
+  'signer log': [['--limit', '1'], { entries: [{ kind: 'owner', amountMsat: '1000000' }] }],
   'signer close': [['all'], {}],
+  'signer lockout': [[], {}],
 };
 
 /** Runs the compiled `runnel` to its end, and returns its exit status and all that it prints. */

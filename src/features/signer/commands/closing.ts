@@ -38,7 +38,8 @@ export async function lockOut({ namedDataDir, json: asJson, surroundings, confir
     throw new NotDoneError(exitStatus.failed, 'signer_unknown', `there is no signer in ${folder}`, hint);
   }
   if (!existsSync(join(folder, LOCKOUT_FILE))) {
-    await confirm(['this cannot be undone: the signer force closes all channels, and never serves this node again']);
+    if (!asJson)
+      await confirm(['this cannot be undone: the signer force closes all channels, and never serves this node again']);
     writeFileDurably(join(folder, LOCKOUT_FILE), 'The signer serves its node no more: see `runnel signer status`.\n');
   }
   const { channels } = await askSigner(folder, [{ type: 'lockOut' }]).catch((error: unknown) => {
