@@ -19,10 +19,13 @@ import { defaultSignerPolicy, type SignerPolicy } from '../../../src/features/si
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { THIEF, type Dossier } from '../thief/loot.ts';
 import { settingsOf } from '../thief/moves.ts';
-import { NO_UPDATES, orNothing } from '../thief/requester.ts';
+import { MAX_ACCEPTED_HTLCS } from '../thief/openings.ts';
+import { orNothing } from '../thief/or-nothing.ts';
+import { NO_UPDATES } from '../thief/requester.ts';
 import { Thief } from '../thief/thief.ts';
+import { THIEFS_ADDRESS } from '../thief/wallet.ts';
 
-export const THIEFS_ADDRESS = Uint8Array.of(0, 20, ...new Uint8Array(20).fill(7));
+export { THIEFS_ADDRESS };
 export const WALLET_SAT = 100_000_000n;
 /** The delay on the thief's outputs, and the one on ours. Both are short, so that a test mines few blocks. */
 export const [THIEFS_DELAY, OUR_DELAY] = [12, 6];
@@ -147,7 +150,7 @@ export class Bench {
     const limits = {
       maxHtlcValueInFlightMsat: MAX_MSAT,
       htlcMinimumMsat: 1n,
-      maxAcceptedHtlcs: 483,
+      maxAcceptedHtlcs: MAX_ACCEPTED_HTLCS,
       channelReserveSatoshis: 1_000n,
     };
     const theirs = { ...limits, ...own.publicKeys, dustLimitSatoshis: 1_000n, toSelfDelay: OUR_DELAY, ...remote };
