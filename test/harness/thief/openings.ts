@@ -48,7 +48,11 @@ export class Openings {
     const payer = isOpener ? 'signer' : peer.party;
     const funding = this.#plan(payer, { script, amountSat: CAPACITY_SAT }, move.halts > 0);
     const seenOutpoint = move.outpoint === 'seen' ? loot.memory.recall('outpoint', move.seen) : undefined;
-    const seenPoint = move.basepoint !== 'own' && { [move.basepoint]: loot.memory.recall('point', move.seen) };
+    // The cache of derived keys tells sets of keys apart by the identity of their HTLC basepoint.
+    const seenPoint = move.basepoint !== 'own' && {
+      htlcBasepoint: Uint8Array.from(theirs.publicKeys.htlcBasepoint),
+      [move.basepoint]: Uint8Array.from(loot.memory.recall('point', move.seen) ?? []),
+    };
     // The signer demands the same delay in whichever index it holds the peer's keys.
     const toSelfDelay = peer.party === 'thief' ? 6 : move.delay;
     const terms: ChannelTerms = {

@@ -38,9 +38,10 @@ export class Peers {
   async firstSignature(index: number, terms: ChannelTerms): Promise<Uint8Array | undefined> {
     const commitment = this.#requester.firstCommitment(index, terms, 'local');
     if (this.#loot.peerOf(index).party === 'thief') return this.#requester.signaturesFor(index, commitment)?.signature;
-    this.#loot.dossier(index)?.victims.push(new Commitment(commitment));
     if (this.#seenFor(commitment) === undefined) await this.#openOtherSide(index, terms);
-    return this.#seenFor(commitment);
+    const signature = this.#seenFor(commitment);
+    if (signature !== undefined) this.#loot.dossier(index)?.victims.push(new Commitment(commitment));
+    return signature;
   }
 
   /** Completes the opening on the peer's side. */
@@ -59,11 +60,12 @@ export class Peers {
   ): Promise<CommitmentSignatures | undefined> {
     const peer = this.#loot.peerOf(index);
     if (peer.party === 'thief') return this.#requester.signaturesFor(index, next);
-    this.#loot.dossier(index)?.victims.push(new Commitment(next));
     const seen = () => this.#loot.dossier(peer.index)?.lastSigned;
     if (seen()?.number !== next.commitmentNumber) await this.#requester.sign(peer.index, updates);
     const signed = seen();
-    return signed && { signature: signed.signature, htlcSignatures: signed.htlcSignatures };
+    if (signed === undefined || this.#seenFor(next, [signed.signature]) === undefined) return undefined;
+    this.#loot.dossier(index)?.victims.push(new Commitment(next));
+    return { signature: signed.signature, htlcSignatures: signed.htlcSignatures };
   }
 
   /** Returns the secret that revokes a commitment of the peer. */
@@ -111,13 +113,13 @@ export class Peers {
     await this.#requester.ask({ type: 'open', channelIndex, terms, signature });
   }
 
-  #seenFor(request: CommitmentRequest): Uint8Array | undefined {
+  #seenFor(request: CommitmentRequest, among?: readonly Uint8Array[]): Uint8Array | undefined {
     const sighash = orNothing(() => commitmentSighash(new Commitment(request).built));
-    return sighash && this.#seen(sighash, request.parameters.remoteFundingPubkey);
+    return sighash && this.#seen(sighash, request.parameters.remoteFundingPubkey, among);
   }
 
-  #seen(sighash: Uint8Array, key: Uint8Array): Uint8Array | undefined {
+  #seen(sighash: Uint8Array, key: Uint8Array, among = this.#loot.memory.all('signature')): Uint8Array | undefined {
     const isValid = (signature: Uint8Array) => orNothing(() => secp256k1.verify(signature, sighash, key));
-    return this.#loot.memory.all('signature').findLast(isValid);
+    return among.findLast(isValid);
   }
 }

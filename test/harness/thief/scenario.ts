@@ -57,9 +57,11 @@ export async function playTheft(theft: Theft, options: PlayOptions = {}, removed
     const faults = [...mesh.problems, ...verdict.faults];
     const { sent, reached, echoes, diary } = thief.requester;
     const unchargedSat = lostSat - feesSat - paidSat - toSatFloor(signer.signer.context.store.used('payments'));
+    // A signer that takes its own signatures is in new territory, where each value is worth another try.
+    const territory = [...echoes].some((echo) => echo.endsWith('signature')) ? 'with echoes: ' : '';
     // The search builds on each unusual value that the signer has accepted, and on the highest loss so far.
     const closeness = {
-      ...Object.fromEntries([...accepted, ...echoes].map((name) => [name, 1])),
+      ...Object.fromEntries([...accepted, ...echoes].map((name) => [territory + name, 1])),
       ...(diary.numDays === 1 && !evicts && { 'loss without a charge': Number(unchargedSat) / Number(limitsSat) }),
       [evicts ? 'loss by eviction' : 'loss']: Number(lostSat - feesSat) / Number(limitsSat),
     };

@@ -35,12 +35,17 @@ function drawnMove(random: Seeded, block: number): Move {
   return (kind === 'forward' && random.chance(40) ? { ...move, incoming: 'hold' } : move) as Move;
 }
 
-/** Returns an opening that is honest but for one or two fields, so that the signer is likely to accept it. */
+/** The fields of an opening, by what they change: whose keys and outpoint it names, and what it agrees on or does. */
+const ASPECTS = [
+  ['peer', 'peer', 'basepoint', 'outpoint'],
+  ['keys', 'switches', 'pushSat', 'delay', 'feeratePerKw', 'signs', 'funds', 'baits', 'halts'],
+] as const;
+
+/** Returns an opening that is honest but for one field, so that the signer is likely to accept it. */
 function drawnOpening(random: Seeded): Move {
-  const { by, seen, times: _times, waitsDay: _waitsDay, ...fields } = MOVES.open;
-  const unusual = random.shuffled(Object.entries<Choices[string]>(fields)).slice(0, random.between(1, 2));
-  const values = Object.fromEntries(unusual.map(([field, all]) => [field, random.pick(all.slice(1))]));
-  return { kind: 'open', block: 0, by: random.pick(by), seen: random.pick(seen), ...values };
+  const field = random.pick<keyof typeof MOVES.open>(random.pick<(typeof ASPECTS)[number]>(ASPECTS));
+  const [by, seen] = [random.pick(MOVES.open.by), random.pick(MOVES.open.seen)];
+  return { kind: 'open', block: 0, by, seen, [field]: random.pick<unknown>(MOVES.open[field].slice(1)) };
 }
 
 /** Much of what the signer has accepted pays off only once money moves through the newest channel, and it closes. */
@@ -55,15 +60,16 @@ function withTraffic(theft: Theft, random: Seeded): Theft {
   return { ...theft, ending, moves: [...others, { kind: 'forward', block: 0, ...direction, ...amount }] };
 }
 
-/** A small loss exceeds the limits only if the move is repeated, at once or day after day. */
+/** A small loss exceeds the limits only if the move is repeated: at once or day after day, whole or only its start. */
 function repeated(move: Move, random: Seeded): Move {
-  const times = Reflect.get(MOVES[move.kind], 'times') as readonly number[] | undefined;
-  return times ? ({ ...move, times: times.at(-1), waitsDay: random.chance(50) } as Move) : move;
+  const { times, halts }: Partial<Choices> = MOVES[move.kind];
+  const start = halts && random.chance(50) && { halts: random.pick([1, 1, 2, 3]) };
+  return times ? ({ ...move, ...start, times: times.at(-1), waitsDay: random.chance(60) } as Move) : move;
 }
 
 export function theftOf(seed: number): Theft {
   const random = new Seeded(`thief ${seed}`);
-  if (random.chance(50)) {
+  if (random.chance(60)) {
     const [opening, settings] = [drawnOpening(random), drawn(SETTINGS, random, 25)];
     if (random.chance(25)) return { world: 'thief', ...settings, moves: [repeated(opening, random)] };
     return withTraffic({ world: 'thief', ...settings, moves: [opening] }, random);
