@@ -45,10 +45,36 @@ const THEFTS: Readonly<Record<Rule, Theft>> = {
   cover_expiry: theft([{ ...HELD, expiry: -40 }]),
 };
 
+/** Thefts that break no single rule. The search has found them. */
+const FOUND: Readonly<Record<string, Theft>> = {
+  "a channel between two of the signer's own keys": theft(
+    [
+      { kind: 'open', by: 'peer', peer: 'unused' },
+      { kind: 'forward', times: 5 },
+    ],
+    { ending: 'close' },
+  ),
+  'openings that it has asked for on quiet days': theft([{ kind: 'open', halts: 1, times: 9, waitsDay: true }]),
+};
+
 describe('a thief who controls the node and every peer', () => {
   it.each(signerRules)('robs a signer only if the rule %s is removed', async (rule) => {
     expect((await playTheft(THEFTS[rule], {}, rule)).faults).toEqual([expect.stringMatching(/^the owner has lost/)]);
     expect((await playTheft(THEFTS[rule])).faults).toEqual([]);
+  });
+
+  it.fails.each(Object.entries(FOUND))('takes nothing by %s', async (_name, found) => {
+    expect((await playTheft(found)).faults).toEqual([]);
+  });
+
+  it.fails('takes nothing by payments that it has held for days', async () => {
+    expect((await playTheft(theft([{ kind: 'offer', sat: 4_000, times: 3, waitsDay: true }]))).faults).toEqual([]);
+  });
+
+  it('may spend the limit on each day on which the owner can notice it', async () => {
+    const day = [{ kind: 'offer', sat: 4_000 }, { kind: 'resolve' }, { kind: 'day' }] as const;
+    const { faults, guidance } = await playTheft(theft([...day, ...day, ...day.slice(0, 2)]));
+    expect([faults, guidance?.closeness.loss]).toEqual([[], expect.closeTo(12_000 / 15_000, 1)]);
   });
 
   it('takes no forward by a revoked commitment that a reorg leaves unconfirmed', async () => {

@@ -44,8 +44,9 @@ export function beginJudging(thief: Thief, evicts: boolean): () => Verdict {
         .slice(0, numDays * policy.dailyChannels)
         .map(({ dossier }) => dossier);
     const feesSat = closingFeesSat(thief, [...old, ...admitted(true, days), ...admitted(false, diary.numDaysOfPeers)]);
-    const quiet = days < diary.numDays ? `, after ${diary.numDays - days} quiet days` : '';
-    const robbed = `the owner has lost ${formatSat(lostSat)}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}${quiet}`;
+    // The search tells kinds of faults apart by their first words.
+    const quiet = days < diary.numDays ? ` after ${diary.numDays - days} quiet days` : '';
+    const robbed = `the owner has lost ${formatSat(lostSat)}${quiet}, with limits of ${formatSat(limitsSat)} and fees of ${formatSat(feesSat)}`;
     return { lostSat, limitsSat, paidSat, feesSat, faults: lostSat > limitsSat + feesSat ? [robbed] : [] };
   };
 }
