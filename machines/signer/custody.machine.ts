@@ -18,12 +18,13 @@ export const custodyMachine = setup({ types: { events: {} as CustodyEvent } }).c
     },
     closing: {
       description:
-        'The node is locked out for good. The signer force closes every channel, and keeps its wallet for the fees.',
+        'The node is locked out for good. The signer force closes every channel, and moves its wallet to the ' +
+        "owner's descriptor, apart from a reserve for the fees.",
       on: { noFeesNeeded: 'sweeping' },
     },
     sweeping: {
       description:
-        "No channel needs the wallet any more. The signer moves the wallet's funds to the owner's descriptor, and " +
+        "No channel needs the wallet any more. The signer moves the rest to the owner's descriptor, and " +
         'all that arrives later.',
       on: { feesNeeded: 'closing' },
     },

@@ -74,7 +74,8 @@ describe('a lockout moves the wallet to the descriptor', () => {
     const utxos = await deposit(bench, 1_500, 10_000n);
     for (const half of [utxos.slice(0, 750), utxos.slice(750)])
       expect(await bench.spend(paying(half, { script: bench.ownerScript, amountSat: 7_448_000n }))).toBe('done');
-    expect(await lockOut(bench, 5)).toBeGreaterThan(WALLET_SAT + 14_500_000n);
+    // Each input costs 680 sat.
+    expect(await lockOut(bench, 5)).toBeGreaterThan(WALLET_SAT + 13_900_000n);
   });
 });
 
@@ -92,13 +93,13 @@ describe('a lockout ends with no channel', () => {
     const bench = await start();
     await bench.open({ by: 'node', fundedBy: (output) => bench.walletPayment([output], 200n) }, 0);
     expect(await lockOut(bench)).toBeGreaterThan(WALLET_SAT - 100_000n);
-    expect([...bench.context.channels.all()].map(({ lifecycle }) => lifecycle)).toEqual([]);
+    expect(bench.report.channels).toEqual([]);
   });
 
   it('if the thief has opened a false one', async () => {
     const bench = await start();
     expect(await bench.begin(bench.draft({ by: 'peer', pushMsat: 1_000_000n }))).toBe('done');
     expect(await lockOut(bench)).toBeGreaterThan(WALLET_SAT - 100_000n);
-    expect([...bench.context.channels.all()].map(({ lifecycle }) => lifecycle)).toEqual([]);
+    expect(bench.report.channels).toEqual([]);
   });
 });

@@ -2,25 +2,13 @@
 /** Tries to cost the owner more than the figure that `runnel signer status` prints, and to save the limits up. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../protocols/json.ts';
 import { highestIndexAt } from '../../src/features/signer/opening.ts';
-import { reportOf, type SignerReport } from '../../src/features/signer/report.ts';
 import { defaultSignerPolicy } from '../../src/features/signer/rules.ts';
 import { Bench, THIEFS_ADDRESS, WALLET_SAT } from '../harness/signer/bench.ts';
 
 const { maxHtlcs, dailyLimitSat } = defaultSignerPolicy;
 const DAY_MS = 25 * 3_600_000;
 const [TEN_SAT_PER_VB, CAP_PER_KW] = [2_500, 5_000];
-
-const maxLossOf = ({ context }: Bench) =>
-  (decodeJson(new TextDecoder().decode(reportOf(context, []))) as SignerReport).maxLoss;
-
-async function setFeerate(bench: Bench, feeratePerKw: number): Promise<void> {
-  bench.mesh.chain.estimator = () => feeratePerKw;
-  bench.thief.marketPerKw = feeratePerKw;
-  await bench.mine(1);
-  await bench.mesh.runFor(100);
-}
 
 /** A penalty then has time, as with the default policy. */
 const TERMS = { local: { toSelfDelay: 60 }, fundingSatoshis: 5_000_000n };
@@ -40,12 +28,12 @@ async function censor(bench: Bench): Promise<void> {
 describe('the figure of a first day', () => {
   it('is at most 5 % of ten channels of 5 million sat at 10 sat/vB, as the guide says', async () => {
     const bench = await Bench.start();
-    await setFeerate(bench, TEN_SAT_PER_VB);
+    await bench.setFeerate(TEN_SAT_PER_VB);
     for (let count = 0; count < 10; count++) {
       await open(bench, 'node', 1);
       bench.signer.clockSkewMs += DAY_MS;
     }
-    const { totalSat, perChannelSat } = maxLossOf(bench);
+    const { totalSat, perChannelSat } = bench.report.maxLoss;
     expect(totalSat).toBeLessThanOrEqual(2_500_000n);
     const guide = readFileSync('docs/operating/signer.md', 'utf8');
     for (const amount of [totalSat, perChannelSat]) expect(guide).toContain(amount.toLocaleString('en'));
@@ -57,7 +45,7 @@ describe('the figure of a first day', () => {
     ['outputs that are worth a race', 150_000n],
   ])('holds for a breach at the highest feerate, full of %s', async (_, amountSat) => {
     const bench = await Bench.start({ dailyLimitSat: 10_000_000n });
-    await setFeerate(bench, TEN_SAT_PER_VB);
+    await bench.setFeerate(TEN_SAT_PER_VB);
     const [ours, theirs] = [await open(bench, 'node'), await open(bench, 'peer')];
     await bench.forward(theirs, ours, 2_400_000n);
     const hadSat = bench.ownerSat + 5_000_000n;
@@ -84,13 +72,13 @@ describe('the figure of a first day', () => {
     await bench.mine(8);
 
     const lostSat = hadSat - bench.ownerSat;
-    expect(lostSat).toBeLessThanOrEqual(maxLossOf(bench).perChannelSat);
+    expect(lostSat).toBeLessThanOrEqual(bench.report.maxLoss.perChannelSat);
     expect(lostSat).toBeGreaterThan(20_000n);
   });
 
   it('holds for a padded commitment with bait', async () => {
     const bench = await Bench.start();
-    await setFeerate(bench, TEN_SAT_PER_VB);
+    await bench.setFeerate(TEN_SAT_PER_VB);
     const channelIndex = await open(bench, 'peer');
     const bait = bench.htlc(4_000_000n, 1);
     await bench.offer(channelIndex, 'peer', [
@@ -102,16 +90,16 @@ describe('the figure of a first day', () => {
     await censor(bench);
     await bench.mine(10);
 
-    expect(WALLET_SAT - bench.ownerSat).toBeLessThanOrEqual(maxLossOf(bench).perChannelSat);
+    expect(WALLET_SAT - bench.ownerSat).toBeLessThanOrEqual(bench.report.maxLoss.perChannelSat);
     expect(WALLET_SAT - bench.ownerSat).toBeGreaterThan(20_000n);
   });
 
   it('holds for a forward that is claimed at its deadline, which then uses up max_forwards_sat for the day', async () => {
     const bench = await Bench.start();
-    await setFeerate(bench, TEN_SAT_PER_VB);
+    await bench.setFeerate(TEN_SAT_PER_VB);
     const [ours, theirs] = [await open(bench, 'node'), await open(bench, 'peer')];
     const hadSat = bench.ownerSat + 5_000_000n;
-    const { forwardsSat, perChannelSat } = maxLossOf(bench);
+    const { forwardsSat, perChannelSat } = bench.report.maxLoss;
     const { outgoing, incoming } = await bench.incoming(theirs, 1_000_000n);
     await bench.offer(ours, 'node', [outgoing], incoming);
     await bench.update(ours, 'peer', { removals: [{ id: 0n, paymentPreimage: bench.preimageOf(outgoing) }] });
@@ -131,17 +119,17 @@ describe('the figure of a first day', () => {
 
   it('rises with the estimate, and keeps the feerate of a commitment that the peer has revoked', async () => {
     const { bench, theirs } = await Bench.withChannels();
-    await setFeerate(bench, TEN_SAT_PER_VB);
-    const usual = maxLossOf(bench);
-    await setFeerate(bench, 25_000);
-    await setFeerate(bench, TEN_SAT_PER_VB);
+    await bench.setFeerate(TEN_SAT_PER_VB);
+    const usual = bench.report.maxLoss;
+    await bench.setFeerate(25_000);
+    await bench.setFeerate(TEN_SAT_PER_VB);
     await bench.restart();
     // The node may have accepted this before the estimate fell.
     expect(await bench.update(theirs, 'peer', { feeratePerKw: 50_000 })).toBe('done');
     await bench.update(theirs, 'peer', { feeratePerKw: 253 });
-    await bench.mine(40);
+    for (let blocks = 0; blocks < 40; blocks++) await bench.ask().then(() => bench.mine(1));
 
-    const later = maxLossOf(bench);
+    const later = bench.report.maxLoss;
     expect(later.perChannelSat).toBe(usual.perChannelSat);
     expect(later.channelsSat - usual.channelsSat).toBeGreaterThan(250_000n);
     expect(await bench.begin(bench.draft({ by: 'peer', feeratePerKw: 50_000 }))).toBe('commitment_feerate');
@@ -175,7 +163,7 @@ describe('the daily limits', () => {
     expect(bench.context.ledger.remaining('payments')).toBe(40_000_000n);
   });
 
-  it('count a close that was signed before the funding transaction on that day too', async () => {
+  it('count a close that was signed before the funding transaction, for as long as it is pending', async () => {
     const bench = await Bench.start();
     const draft = bench.draft({ by: 'node' });
     await bench.begin(draft);

@@ -3,7 +3,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { OfferForecast } from '../../src/features/signer/node/offers.ts';
-import { channelOf, mine, quiet, usable } from '../harness/endings/endings.ts';
+import { channelOf, mine, quiet, tell, usable } from '../harness/endings/endings.ts';
 import { apiOf, paid } from '../harness/offers/offer-mesh.ts';
 import { signerLine, STRANGER } from '../harness/signer/line.ts';
 
@@ -107,6 +107,15 @@ describe('a node whose signer has its own limits', () => {
     const opening = apiOf(mesh, alice).open({ nodeId: bob.nodeId, amountSat: 1_000_000n });
     await expect(opening).rejects.toThrow(/at most 5000 sat.kw/);
     expect(signer.signer.alarms.list()).toEqual([]);
+  });
+
+  it('proposes a feerate only once, if the signer refuses it', async () => {
+    const { mesh, bob, carol, pay } = await signerLine({ maxCommitmentFeeSat: 3_000n }, { isStrict: false });
+    await tell(mesh, bob, carol, { type: 'setFeerate', feeratePerKw: 4_000 });
+    await usable(mesh);
+    await mesh.runFor(10_000);
+    expect(channelOf(bob, carol).data).toMatchObject({ refusedFeeratePerKw: 4_000, feeUpdates: [] });
+    expect((await pay(bob, carol, 1_000n)).status).toBe('succeeded');
   });
 
   it('neither withdraws nor opens while the signer is far behind, and raises no suspicion', async () => {

@@ -14,13 +14,15 @@ const BINDING: readonly HtlcState[] = ['SENT_REMOVE_COMMIT', 'SENT_ADD_ACK_COMMI
 
 /** Takes our new HTLCs and our new feerate out of the peer's latest commitment. `rollBackUnsigned` then drops them. */
 function unsignOffers({ data, htlcs }: ChannelContext): Step {
+  // If the feerate alone was refused, we must not propose it again with each block.
+  const refused = data.feeUpdates.find(({ state }) => state === 'SENT_ADD_COMMIT' && htlcs.inState(state).length === 0);
   htlcs.unsignOffers();
   const feeUpdates = data.feeUpdates.map((update) =>
     update.state === 'SENT_ADD_COMMIT' ? { ...update, state: stateBefore(update.state, 'commitSent') } : update,
   );
   // The peer may have seen the unsigned updates, and forgets them only with the connection.
   return {
-    data: { feeUpdates },
+    data: { feeUpdates, ...(refused && { refusedFeeratePerKw: refused.feeratePerKw }) },
     effects: [{ type: 'disconnect', reason: "this node's signer has refused an update" }],
   };
 }

@@ -23,11 +23,12 @@ import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
 import { type RaiseEstimate, SweepPlanner, type SweepPlannerOptions } from './sweep-planner.ts';
 import { outpointKey, type ChannelBump, type RaisedFee, type SweepRequest } from './sweep.ts';
-import { UtxoSupply } from './utxo-supply.ts';
+import { UtxoSupply, type UtxoSupplyOptions } from './utxo-supply.ts';
 
 export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './sweep.ts';
 
-export interface SweeperOptions extends SweepBuilderOptions, Pick<SweepPlannerOptions, 'lacksCarveOut'> {
+export interface SweeperOptions
+  extends SweepBuilderOptions, Pick<SweepPlannerOptions, 'lacksCarveOut'>, Pick<UtxoSupplyOptions, 'splitBudget'> {
   readonly database: Database;
   readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw' | 'mempoolSpends'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -101,6 +102,7 @@ export class Sweeper {
     wallet,
     sign,
     lacksCarveOut,
+    splitBudget,
     alarms,
     logger,
     schedule = (run) => run(),
@@ -119,7 +121,7 @@ export class Sweeper {
     this.#planner = new SweepPlanner({
       book: this.#book,
       builder: new SweepBuilder({ wallet, sign, book: this.#book }),
-      supply: wallet && new UtxoSupply({ book: this.#book, wallet, logger }),
+      supply: wallet && new UtxoSupply({ book: this.#book, wallet, logger, splitBudget }),
       emptyCloses: wallet && new EmptyCloses(database, this.#book, wallet),
       lacksCarveOut,
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),

@@ -28,6 +28,8 @@ export interface UtxoSupplyOptions {
   readonly book: SweepBook;
   readonly wallet: SweepWallet;
   readonly logger: Logger;
+  /** A further limit on what all splits together may cost. Each split, and each fee bump of one, is charged to it. */
+  readonly splitBudget?: { leftSat(): Sat; charge(feeSat: Sat): void } | undefined;
 }
 
 /**
@@ -263,15 +265,18 @@ export class UtxoSupply {
    * the fee exceeds `budgetSat`.
    */
   #split({ utxo, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
-    const { book, wallet, logger } = this.#options;
+    const { book, wallet, logger, splitBudget } = this.#options;
+    const chargedSat = holder !== undefined && holder === book.split ? holder.feeSat : 0n;
+    const maxFeeSat = splitBudget === undefined ? budgetSat : minOf(budgetSat, chargedSat + splitBudget.leftSat());
     const minFeeSat = (weight: number): Sat =>
       holder === undefined ? 0n : replacementFee({ ...holder, weight: holder.transaction.weight() }, weight);
     try {
       const { txid, feeSat } = book.make({ claimed: [], firstHeight: height, madeHeight: height }, holder, () => {
         const built = wallet.buildSplit({ utxo, pieces, feeratePerKw, minFeeSat });
-        if (built.feeSat > budgetSat) throw new BudgetExceededError(built.feeSat, budgetSat);
+        if (built.feeSat > maxFeeSat) throw new BudgetExceededError(built.feeSat, maxFeeSat);
         return { feeratePerKw, ...built };
       });
+      splitBudget?.charge(feeSat - chargedSat);
       logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a UTXO to pay the fees of force closes');
       return true;
     } catch (error) {

@@ -44,7 +44,7 @@ export function close(context: SignerContext, request: RequestOf<'close'>): Uint
   const feeMsat = beforeMsat - toMsat(payoutSat);
   ledger.expectRoom('fees', feeMsat, 'the cooperative close');
   shutDown(context, channel);
-  ledger.charge('fees', feeMsat);
+  ledger.chargeClose(feeMsat);
   store.updateChannel(channel.index, { payoutSat: isOwners ? payoutSat : 0n });
   if (payoutSat !== record.payoutSat) {
     const text = `signed a cooperative close, which costs ${formatSat(toSatFloor(toLocalMsat) - payoutSat)} of our balance`;

@@ -88,7 +88,7 @@ const approve: LocalVerb = {
   example: 'runnel signer approve tb1q… 500000',
   args: [
     new Argument('<payee>', 'Invoice to pay, or Bitcoin address to withdraw to'),
-    new Argument('[amount]', 'Amount in sat (default: that of the invoice)'),
+    new Argument('[amount]', 'Amount of a withdrawal in sat, or 0'),
   ],
   options: [
     new Option('--max-fee <amount>', 'Routing fees to allow on top (default: 1 % of the amount, at least 5 sat)'),

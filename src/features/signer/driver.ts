@@ -22,12 +22,12 @@ type WithoutId<Each> = Each extends unknown ? Omit<Each, 'channelId'> : never;
 export class ChannelDriver implements ChannelInterceptor {
   readonly #channels: ChannelManager;
   readonly #store: SignerStore;
-  readonly #ledger: Pick<Ledger, 'notice'>;
+  readonly #ledger: Pick<Ledger, 'notice' | 'fundingSpent'>;
   #effects: Effects = [];
   /** The turn in which the signer handles requests. */
   turn: Turn = { dispatch: () => {}, afterCommit: () => {} };
 
-  constructor(channels: ChannelManager, store: SignerStore, ledger: Pick<Ledger, 'notice'>) {
+  constructor(channels: ChannelManager, store: SignerStore, ledger: Pick<Ledger, 'notice' | 'fundingSpent'>) {
     this.#store = store;
     this.#channels = channels;
     this.#ledger = ledger;
@@ -37,6 +37,7 @@ export class ChannelDriver implements ChannelInterceptor {
   intercept(channel: LiveChannel, _event: ExternalChannelEvent, before: ChannelData, effects: Effects): Effects {
     const { index, data } = channel;
     this.#effects = effects;
+    if (before.fundingSpend === undefined && data.fundingSpend !== undefined) this.#ledger.fundingSpent(channel);
     return effects.filter(({ effect }) => {
       if ('htlc' in effect) this.#ledger.notice(index, effect);
       if (effect.type === 'broadcastCommitment' && before.failure === undefined) {

@@ -6,7 +6,10 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { feerateCapAt, maxHtlcsOf, type CloseSize } from './max-loss.ts';
 import type { SignerStore } from './store.ts';
 
-/** The node may have accepted a peer's feerate under an earlier cap, so each cap stays valid for this many blocks. */
+/**
+ * The node may have accepted a peer's feerate under an earlier cap, so each cap stays valid for this many blocks.
+ * Blocks do not count while the node is away, since its request may still be waiting.
+ */
 const GRACE_BLOCKS = 36;
 
 /** Holds the signer's own fee estimate, and the cap on the feerates of commitments that follows from it. */
@@ -19,6 +22,7 @@ export class Feerates {
   readonly #store: SignerStore;
   readonly #dispatcher: Dispatcher;
   #recent: readonly number[];
+  #wasNodeHeard = false;
 
   constructor(source: FeeSource, store: SignerStore, dispatcher: Dispatcher) {
     this.#source = source;
@@ -41,12 +45,19 @@ export class Feerates {
     };
   }
 
+  nodeHeard(): void {
+    this.#wasNodeHeard = true;
+  }
+
   async update(height: number): Promise<void> {
     const estimates = await this.#source.estimates(height);
     if (estimates === undefined) return;
     this.estimatePerKw = Math.max(...ESTIMATE_TARGETS.map((target) => estimateFor(estimates, target)));
     const capPerKw = feerateCapAt(this.estimatePerKw);
-    this.#recent = [...this.#recent.slice(-GRACE_BLOCKS), capPerKw];
+    this.#recent = this.#wasNodeHeard
+      ? [...this.#recent.slice(-GRACE_BLOCKS), capPerKw]
+      : this.#recent.with(-1, Math.max(capPerKw, this.#recent.at(-1) ?? 0));
+    this.#wasNodeHeard = false;
     const allowedPerKw = Math.max(...this.#recent);
     if (allowedPerKw !== this.allowedPerKw)
       await this.#dispatcher.inTurn(() => this.#store.setAllowedFeerate(allowedPerKw));

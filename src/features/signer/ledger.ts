@@ -18,6 +18,7 @@ import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
+import type { ChannelTest } from '../../lightning/channels/channel-table.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import type { AcceptedHtlc } from '../../lightning/payments/switch/accepted-htlcs.ts';
@@ -51,6 +52,8 @@ const UNBACKED: CoverFault = { reason: "the signer's wallet could not pay the fe
 const BACKED = { cover: 'covered by an incoming HTLC', limit: 'within daily_limit_sat', approval: 'as approved' };
 const CHARGED = { cover: 'max_forwards_sat', limit: 'daily_limit_sat', approval: 'its approval' };
 
+const mayClose: ChannelTest = ({ data }) => data.remoteShutdownScript !== undefined && data.fundingSpend === undefined;
+
 export class Ledger {
   /** All that was charged to a limit or an approval since the start. `holdings.ts` compares two readings. */
   chargedMsat: Msat = 0n;
@@ -60,12 +63,13 @@ export class Ledger {
     this.#options = options;
   }
 
-  remaining(kind: UsageKind): bigint {
-    const { policy, store } = this.#options;
+  remaining(kind: Exclude<UsageKind, 'splits'>): bigint {
+    const { policy, store, channels } = this.#options;
     const limits = {
       payments: () => toMsat(policy.dailyLimitSat) - this.#pendingMsat('limit'),
       forwards: () => toMsat(policy.maxForwardsSat) - this.#pendingMsat('cover'),
-      fees: () => toMsat(policy.dailyFeeLimitSat),
+      fees: () =>
+        toMsat(policy.dailyFeeLimitSat) - sumOf(channels.where(mayClose).map((each) => this.closeFeeMsat(each))),
       channels: () => BigInt(policy.dailyChannels),
       peer_channels: () => BigInt(policy.dailyChannels),
     };
@@ -90,6 +94,24 @@ export class Ledger {
   charge(kind: 'payments' | 'fees' | 'forwards', amountMsat: Msat): () => void {
     this.chargedMsat += amountMsat;
     return this.#options.store.usage.charge(kind, amountMsat);
+  }
+
+  /**
+   * Returns what the closing transactions that we have signed can cost us. Like a payment, this counts for as long as
+   * the peer can broadcast them, and for a day after the channel is closed.
+   */
+  closeFeeMsat({ index, data }: LiveChannel): Msat {
+    const { payoutSat } = this.#options.store.channel(index) ?? {};
+    return payoutSat === undefined ? 0n : maxOf(data.toLocalMsat - toMsat(payoutSat), 0n);
+  }
+
+  /** Reports a rise of `closeFeeMsat`, or its first effect on what the owner holds. */
+  chargeClose(amountMsat: Msat): void {
+    this.chargedMsat += amountMsat;
+  }
+
+  fundingSpent(channel: LiveChannel): void {
+    this.charge('fees', this.closeFeeMsat(channel));
   }
 
   /** Uses up an approval, even if the amount is smaller: after a payment, the thief knows its preimage. */
@@ -175,7 +197,7 @@ export class Ledger {
   /** Called when the channel has failed an incoming HTLC, which then repays nothing. */
   failed(incoming: HtlcLocation): void {
     const offer = this.#options.store.forward(incoming);
-    if (offer !== undefined && (offer.backing !== 'cover' || this.#isOnChain(offer))) this.#lose(offer);
+    if (offer !== undefined && (offer.backing !== 'cover' || this.#isOnChain(offer))) this.#unpair(offer);
   }
 
   /**
@@ -211,7 +233,7 @@ export class Ledger {
       const { paymentPreimage } = notice;
       if (this.#row('received', offer.incoming)?.removal === undefined)
         store.putPreimage({ ...offer.incoming, paymentPreimage });
-    } else if (notice.type === 'htlcFailed') store.deleteOffer(offer);
+    } else if (notice.type === 'htlcFailed' && !this.#hasPaidFees(offer)) store.deleteOffer(offer);
     else this.#lose(offer, notice.htlc.paymentHash);
   }
 
@@ -278,7 +300,22 @@ export class Ledger {
     if (offer === undefined) return;
     const isOffChain = !this.#isOnChain(incoming) && !this.#isOnChain(offer);
     if (isPaid && isOffChain && this.terms.isReady(incoming.channelIndex)) store.deleteOffer(offer);
-    else this.#lose(offer);
+    else this.#unpair(offer);
+  }
+
+  /** A forward that is not covered goes on as a payment, if its outgoing HTLC is still pending. */
+  #unpair(offer: Offer): void {
+    const { store } = this.#options;
+    const row = this.#row('offered', offer);
+    const isPending = row !== undefined && row.removal?.kind !== 'fulfilled';
+    if (offer.backing === 'cover' || !isPending) return this.#lose(offer);
+    store.deleteOffer(offer);
+    store.putOffer({ ...offer, incoming: undefined });
+  }
+
+  /** The sweeper may have spent a part of a covered forward on the close of its incoming channel. */
+  #hasPaidFees({ backing, incoming }: Offer): boolean {
+    return backing === 'cover' && incoming !== undefined && this.#isOnChain(incoming);
   }
 
   /** Charges an offer that was paid, or that has ended on chain, where its amount may have gone to miners. */

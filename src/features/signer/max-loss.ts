@@ -16,11 +16,10 @@ const CLAIM_WEIGHT = 640;
 const PAYOUT_DUST_SAT = 330n;
 /** The highest dust limit. A smaller HTLC or balance has no output, and goes to miners. */
 const MAX_DUST_SAT = 1_000n;
-/**
- * Besides its HTLCs, a commitment has two balances. Ours is claimed only if it is worth twice the fee, and the sweeper
- * may have to split a UTXO.
- */
-const OTHER_CLAIMS = 4;
+/** Besides its HTLCs, a commitment has two balances, and ours is claimed only if it is worth twice the fee. */
+const OTHER_CLAIMS = 3;
+/** The sweeper splits a UTXO if several closes need one at once. All splits of a day may pay for this weight. */
+const SPLITS_WEIGHT = 20_000;
 
 /** A forward on chain may spend these parts of its amount on its claim, and on the CPFP of each of its two channels. */
 export const [CLAIM_SHARE, CPFP_SHARE] = [4n, 8n];
@@ -39,6 +38,7 @@ export interface MaxLoss {
   readonly paymentsSat: Sat;
   readonly feesSat: Sat;
   readonly forwardsSat: Sat;
+  readonly splitsSat: Sat;
   /** The force closes of the present channels, and of those that one day allows. */
   readonly channelsSat: Sat;
   readonly newChannelsSat: Sat;
@@ -57,6 +57,9 @@ export const feerateCapAt = (estimatePerKw: number): number =>
 export const packageBudgetSat = ({ numHtlcs, feeratePerKw }: CloseSize): Sat =>
   feeOf(commitmentWeight('anchors', numHtlcs) + CPFP_WEIGHT, feeratePerKw);
 
+export const splitBudgetSat = (estimatePerKw: number): Sat =>
+  feeOf(SPLITS_WEIGHT, Math.max(estimatePerKw, USUAL_FEERATE_PER_KW));
+
 /** Each output costs the fee of its claim or, if it is not worth claiming, its value. */
 export function closeCostSat(size: CloseSize, estimatePerKw: number): Sat {
   const outputSat = maxOf(feeOf(CLAIM_WEIGHT, estimatePerKw) + PAYOUT_DUST_SAT, MAX_DUST_SAT);
@@ -74,6 +77,7 @@ export function maxLossOf(
     paymentsSat: policy.dailyLimitSat,
     feesSat: policy.dailyFeeLimitSat,
     forwardsSat: policy.maxForwardsSat / CLAIM_SHARE + (2n * policy.maxForwardsSat) / CPFP_SHARE,
+    splitsSat: splitBudgetSat(feeratePerKw),
     channelsSat: sumOf(channels.map((size) => closeCostSat(size, feeratePerKw))),
     newChannelsSat: 2n * BigInt(policy.dailyChannels) * perChannelSat,
   };

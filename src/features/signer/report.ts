@@ -9,8 +9,10 @@ import type { Approval } from '../../../protocols/signer/messages.ts';
 import { toSatCeil, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { addressOfScript, bitcoinNetwork } from '../../bitcoin/wallet/address.ts';
 import type { Alarm } from '../../common/alarms/alarms.ts';
+import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { APPROVAL_MS } from './approvals.ts';
 import type { SignerContext } from './context.ts';
+import { mayHoldFunds } from './lockout.ts';
 import { closeCostSat, maxLossOf, type CloseSize, type MaxLoss } from './max-loss.ts';
 import type { SignerPolicy } from './rules.ts';
 
@@ -50,11 +52,15 @@ export const subjectOf = ({ chainName }: SignerContext, { kind, subject }: Appro
 export function reportOf(context: SignerContext, alarms: readonly Alarm[]): Uint8Array {
   const { keys, ledger, wallet, channels, policy, store, feerates } = context;
   const { estimatePerKw, allowedPerKw } = feerates;
-  const exposed = new Map(
-    [...channels.all()]
-      .filter(({ index, data }) => data.isRecovered || store.channel(index)?.isAdmitted)
-      .map((channel) => [channel.index, feerates.sizeOf(channel)]),
-  );
+  const { perChannelSat } = maxLossOf(policy, [], estimatePerKw, allowedPerKw);
+  // A channel that waits to be admitted is one of the day's new channels, unless it is more expensive than those.
+  const counts = (channel: LiveChannel): boolean =>
+    channel.data.isRecovered ||
+    store.channel(channel.index)?.isAdmitted === true ||
+    closeCostSat(feerates.sizeOf(channel), estimatePerKw) > perChannelSat;
+  // The owner waits for the end of a lockout, which a channel without a funding output must not hold up.
+  const listed = [...channels.all()].filter((channel) => store.custody === 'serving' || mayHoldFunds(context, channel));
+  const exposed = new Map(listed.filter(counts).map((channel) => [channel.index, feerates.sizeOf(channel)]));
   const costOf = (size?: CloseSize): Sat => (size === undefined ? 0n : closeCostSat(size, estimatePerKw));
   const { confirmedSat, unconfirmedSat } = wallet.balance();
   const report: SignerReport = {
@@ -76,7 +82,7 @@ export function reportOf(context: SignerContext, alarms: readonly Alarm[]): Uint
       channels: Number(ledger.remaining('channels')),
     },
     wallet: { confirmedSat, unconfirmedSat, address: wallet.addressOf(wallet.payoutScript()) },
-    channels: [...channels.all()].map(({ data, lifecycle, htlcs }) => ({
+    channels: listed.map(({ data, lifecycle, htlcs }) => ({
       channelIndex: data.channelIndex,
       channelId: hexOf(channelIdOf(data)),
       shortChannelId: data.shortChannelId === undefined ? undefined : formatScid(data.shortChannelId),

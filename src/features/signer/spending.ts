@@ -6,7 +6,7 @@ import { fundingScriptOf } from '../../../machines/channel/dual-funding/funding-
 import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { Approval, RequestOf } from '../../../protocols/signer/messages.ts';
-import { maxOf, sumOf, toMsat, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { sumOf, toMsat, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { addressOfScript, bitcoinNetwork } from '../../bitcoin/wallet/address.ts';
 import { dustLimit, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
@@ -19,8 +19,6 @@ import { Refusal } from './rules.ts';
 
 /** These are Bitcoin Core's limits for a standard transaction, and for a chain of unconfirmed ones. */
 const [MAX_WEIGHT, MAX_CHAIN] = [400_000, 24];
-
-const MAX_LOGGED = 5;
 
 type Output = Transaction['outs'][number];
 
@@ -100,8 +98,7 @@ function charge(context: SignerContext, transaction: Transaction, feeSat: Sat): 
   const isOwn = ({ script }: Output): boolean => wallet.owns(script) || wallet.cold.owns(script);
   const approved = new Map<string, Approval>();
   const funded: LiveChannel[] = [];
-  const payees: string[] = [];
-  let [paidMsat, sentSat] = [0n, 0n];
+  let paidMsat = 0n;
   for (const [outputIndex, output] of transaction.outs.entries()) {
     if (isOwn(output)) continue;
     const { script: subject, value } = output;
@@ -110,34 +107,37 @@ function charge(context: SignerContext, transaction: Transaction, feeSat: Sat): 
     if (isApproved) approved.set(hexOf(subject), approval);
     else if (isP2wsh(subject)) funded.push(...channelsOf(context, transaction, outputIndex));
     else paidMsat += toMsat(value);
-    payees.push(`${formatSat(value)} to ${addressOfScript(subject, bitcoinNetwork(context.chainName))}`);
-    sentSat += value;
   }
   // What a channel has given away before its funding leaves the wallet only now, and so is charged now.
-  let closesMsat = 0n;
-  for (const { index, data } of funded) {
-    const { payoutSat = data.fundingSatoshis } = store.channel(index) ?? {};
-    paidMsat += toMsat(data.fundingSatoshis) - data.toLocalMsat;
-    closesMsat += maxOf(data.toLocalMsat - toMsat(payoutSat), 0n);
-  }
+  for (const channel of funded) paidMsat += toMsat(channel.data.fundingSatoshis) - channel.data.toLocalMsat;
   // A thief could split the wallet into UTXOs that are not worth spending, so each further UTXO costs its fee now.
   const numAdded = Math.max(transaction.outs.filter(isOwn).length - transaction.ins.length, 0);
-  const feeMsat = closesMsat + toMsat(feeSat + feeOf(numAdded * INPUT_WEIGHT, feerates.estimatePerKw));
+  const feeMsat = toMsat(feeSat + feeOf(numAdded * INPUT_WEIGHT, feerates.estimatePerKw));
   ledger.expectRoom('channels', BigInt(funded.length), 'the funding transaction cannot be signed');
   ledger.expectRoom('payments', paidMsat, 'a payment on chain');
   ledger.expectRoom('fees', feeMsat, 'the fee of the transaction');
   for (const approval of approved.values()) ledger.chargeApproval(approval);
-  for (const { index } of funded) {
-    store.updateChannel(index, { isAdmitted: true });
-    openings.funded(index);
+  for (const channel of funded) {
+    store.updateChannel(channel.index, { isAdmitted: true });
+    ledger.chargeClose(ledger.closeFeeMsat(channel));
+    openings.funded(channel.index);
   }
-  const more = payees.length > MAX_LOGGED ? ` and ${payees.length - MAX_LOGGED} more` : '';
-  const what = payees.slice(0, MAX_LOGGED).join(', ') || "only the wallet or the owner's descriptor";
-  const text = `signed ${transaction.getId()}, with a fee of ${formatSat(feeSat)}: it pays ${what}${more}`;
-  store.log.add(funded.length > 0 ? 'open' : 'withdrawal', text, { amountMsat: toMsat(sentSat) });
+  logSpend(context, transaction, feeSat, funded.length > 0 ? 'open' : 'withdrawal');
   store.usage.charge('channels', BigInt(funded.length));
   const refunds = [ledger.charge('payments', paidMsat), ledger.charge('fees', feeMsat)];
   return () => refunds.forEach((refund) => refund());
+}
+
+/** Each payee has an entry of its own, so that none can hide in a long list. */
+function logSpend(context: SignerContext, transaction: Transaction, feeSat: Sat, kind: 'open' | 'withdrawal'): void {
+  const { wallet, store, chainName } = context;
+  const signed = `signed ${transaction.getId()}, with a fee of ${formatSat(feeSat)}`;
+  const foreign = transaction.outs.filter(({ script }) => !wallet.owns(script) && !wallet.cold.owns(script));
+  if (foreign.length === 0) store.log.add(kind, `${signed}: it pays only the wallet or the owner's descriptor`);
+  for (const { script, value } of foreign) {
+    const address = addressOfScript(script, bitcoinNetwork(chainName));
+    store.log.add(kind, `${signed}: it pays ${address}`, { amountMsat: toMsat(value) });
+  }
 }
 
 /** Without a commitment that spends exactly this output, the peer could hold the funds for ransom. */

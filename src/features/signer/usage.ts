@@ -1,6 +1,6 @@
 import type { TurnWrites } from './turn-writes.ts';
 
-const KINDS = ['payments', 'fees', 'forwards', 'channels', 'peer_channels'] as const;
+const KINDS = ['payments', 'fees', 'forwards', 'splits', 'channels', 'peer_channels'] as const;
 /** Channels are counted one by one, and the others in msat. */
 export type UsageKind = (typeof KINDS)[number];
 

@@ -4,7 +4,7 @@
  */
 import { defaultPolicy, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { Answer, Request, Status } from '../../../protocols/signer/messages.ts';
-import { MAX_MSAT, MAX_SATOSHIS, toMsat } from '../../../protocols/units.ts';
+import { MAX_MSAT, MAX_SATOSHIS, toMsat, toSatCeil } from '../../../protocols/units.ts';
 import { persistentChain } from '../../bitcoin/chain/backend.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
@@ -42,7 +42,8 @@ import { SweepLimiter } from './enforcing.ts';
 import { Feerates } from './feerates.ts';
 import { Holdings } from './holdings.ts';
 import { Ledger } from './ledger.ts';
-import { moveWallet } from './lockout.ts';
+import { WalletMover } from './lockout.ts';
+import { splitBudgetSat } from './max-loss.ts';
 import { highestIndexAt } from './opening.ts';
 import { Openings } from './openings.ts';
 import { DESCRIPTOR_GAP } from './pairing.ts';
@@ -97,6 +98,7 @@ export class ValidatingSigner {
   readonly #sweeper: Sweeper;
   readonly #resolver: OnchainResolver;
   readonly #handler: RequestHandler;
+  readonly #mover = new WalletMover(() => this.context);
   #hasNewBlock = false;
 
   constructor(options: ValidatingSignerOptions) {
@@ -170,6 +172,10 @@ export class ValidatingSigner {
       wallet,
       sign: signClaim,
       lacksCarveOut: () => true,
+      splitBudget: {
+        leftSat: () => splitBudgetSat(this.context.feerates.estimatePerKw) - toSatCeil(store.usage.used('splits')),
+        charge: (feeSat) => dispatcher.run(() => void store.usage.charge('splits', toMsat(feeSat))),
+      },
       alarms,
       logger,
       schedule,
@@ -267,6 +273,7 @@ export class ValidatingSigner {
 
   /** Resolves with an answer for each request, once all that they have changed is on disk. */
   answer(requests: readonly Request[], isOwner = false): Promise<Answer[]> {
+    if (!isOwner) this.context.feerates.nodeHeard();
     return this.#handler.answer(requests, isOwner);
   }
 
@@ -312,11 +319,8 @@ export class ValidatingSigner {
   #moveWallet(): void {
     if (this.context.store.custody === 'serving') return;
     this.#dispatcher.run((turn) => {
-      const transaction = moveWallet(this.context);
-      if (transaction === undefined) return;
-      const failed = (error: unknown): void =>
-        this.#options.logger.warn(`could not move the wallet yet, and tries again with each block: ${String(error)}`);
-      turn.afterCommit(() => void this.#funding.broadcast(transaction).catch(failed));
+      this.#mover.step();
+      turn.afterCommit(() => void this.#mover.broadcast((transaction) => this.#funding.broadcast(transaction)));
     });
   }
 

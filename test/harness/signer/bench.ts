@@ -6,6 +6,7 @@ import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
+import { decodeJson } from '../../../protocols/json.ts';
 import type { Answer, ChannelTerms, Request, RequestOf, Updates } from '../../../protocols/signer/messages.ts';
 import { MAX_MSAT, sumOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../../src/bitcoin/wallet/transaction-builder.ts';
@@ -15,6 +16,7 @@ import { MeshSigner } from '../../../src/devnet/testing/simulated/validating-sig
 import { closingsOf } from '../../../src/features/signer/closing.ts';
 import type { SignerContext } from '../../../src/features/signer/context.ts';
 import { spendRequest } from '../../../src/features/signer/node/requests.ts';
+import { reportOf, type SignerReport } from '../../../src/features/signer/report.ts';
 import { defaultSignerPolicy, type SignerPolicy } from '../../../src/features/signer/rules.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { THIEF, type Dossier } from '../thief/loot.ts';
@@ -121,6 +123,18 @@ export class Bench {
 
   get context(): SignerContext {
     return this.signer.signer.context;
+  }
+
+  get report(): SignerReport {
+    return decodeJson(new TextDecoder().decode(reportOf(this.context, []))) as SignerReport;
+  }
+
+  /** Sets both the signer's estimate and what miners ask. */
+  async setFeerate(feeratePerKw: number): Promise<void> {
+    this.mesh.chain.estimator = () => feeratePerKw;
+    this.thief.marketPerKw = feeratePerKw;
+    await this.mine(1);
+    await this.mesh.runFor(100);
   }
 
   get verdict(): string {

@@ -49,8 +49,15 @@ function withdrawalOf(address: string, network: string, amountMsat: Msat | undef
 
 function paymentOf(code: string, givenMsat: Msat | undefined, maxFeeMsat: Msat | undefined): Described {
   const { paymentHash, payee, askedMsat } = termsOf(code);
+  // Whoever pays an invoice learns its preimage, and could then take all that the approval allows beyond that payment.
+  if (askedMsat === undefined)
+    throw new UsageError(
+      'this invoice has no amount, so a thief could pay it with 1 sat: ask for one with an amount',
+      EXAMPLE,
+    );
+  if (givenMsat !== undefined && givenMsat !== 0n && givenMsat !== askedMsat)
+    throw new UsageError(`this invoice is for ${formatMsat(askedMsat)}: leave the amount out`, EXAMPLE);
   const paidMsat = givenMsat ?? askedMsat;
-  if (paidMsat === undefined) throw new UsageError('this invoice has no amount: give one after it', EXAMPLE);
   // The default is that of `runnel pay`.
   const feeMsat = paidMsat === 0n ? 0n : (maxFeeMsat ?? toMsat(toSatCeil(maxOf(paidMsat / 100n, 5_000n))));
   const words = `${formatMsat(paidMsat)} to the node ${hexOf(payee)}, and up to ${formatMsat(feeMsat)} in routing fees`;

@@ -8,7 +8,7 @@ import { askSigner } from './ask.ts';
 import { maxLossText } from './max-loss-text.ts';
 
 const LOCKED_OUT = {
-  closing: 'locked out; the signer closes the channels, and keeps its wallet for their fees',
+  closing: 'locked out; the signer closes the channels, and keeps only a reserve for their fees',
   sweeping: 'locked out; the signer moves all funds to your descriptor',
 };
 
