@@ -56,7 +56,7 @@ export class Feerates {
     const capPerKw = feerateCapAt(this.estimatePerKw);
     this.#recent = this.#wasNodeHeard
       ? [...this.#recent.slice(-GRACE_BLOCKS), capPerKw]
-      : this.#recent.with(-1, Math.max(capPerKw, this.#recent.at(-1) ?? 0));
+      : [...this.#recent.slice(0, -1), Math.max(capPerKw, this.#recent.at(-1) ?? 0)];
     this.#wasNodeHeard = false;
     const allowedPerKw = Math.max(...this.#recent);
     if (allowedPerKw !== this.allowedPerKw)

@@ -338,7 +338,7 @@ export class ValidatingSigner {
     const from = await patient.blockAt(Math.max(scanFromHeight - 1, 0));
     // The clock of a restore may have been behind, and would then allow indexes whose secrets a thief knows.
     const tipMs = recovery === undefined ? 0 : 1_000 * (await patient.blockTime(height));
-    const isBehind = store.firstIndex <= highestIndexAt(tipMs);
+    const isBehind = store.firstIndex <= highestIndexAt(tipMs - BLOCK_TIME_ERROR_MS);
     const firstIndex = isBehind ? highestIndexAt(tipMs + BLOCK_TIME_ERROR_MS) + 1 : store.firstIndex;
     if (recovery !== undefined) wallet.watchForRestore(this.#options.addressGap ?? RESTORE_GAP);
     await this.#dispatcher.inTurn((turn) => {
