@@ -198,7 +198,7 @@ describe('a transaction of the wallet', () => {
     });
     await bench.begin(draft);
 
-    expect(await bench.spend(draft.funding)).toBe('wallet_inputs');
+    expect(await bench.spend(draft.funding)).toBe('signer_behind');
   });
 
   it('policy-onchain-max-size: loses nothing by a transaction that is too large to relay', async () => {

@@ -56,15 +56,17 @@ export function spend(context: SignerContext, request: RequestOf<'spend'>): Spen
   const keyOf = (utxo: (typeof inputs)[number]): string => `${utxo.txid}:${utxo.outputIndex}`;
   const free = new Map(wallet.listUnspent('available').map((utxo) => [keyOf(utxo), utxo]));
   const utxos = inputs.flatMap((input) => free.get(keyOf(input)) ?? []);
-  // A transaction must neither replace nor pin one of the sweeper's transactions.
+  // A transaction must neither pin nor replace one of the sweeper's transactions. After a reorg, an honest node can
+  // meet the first of these two refusals.
+  const isUnconfirmed = ({ txid: parent }: (typeof inputs)[number]): boolean =>
+    wallet.confirmationHeight(parent) === undefined && !store.hasSpend(parent);
+  if (inputs.some(isUnconfirmed))
+    throw new Refusal('signer_behind', "an input is no confirmed UTXO of the wallet on the signer's chain");
   rules.check(
     'wallet_inputs',
     utxos.length === inputs.length,
     () => 'an input is not a free UTXO of the wallet: the signer does not replace transactions by RBF',
   );
-  // After a reorg, an honest node asks for this too.
-  if (utxos.some((utxo) => utxo.confirmations === 0 && !store.hasSpend(utxo.txid)))
-    throw new Refusal('signer_behind', "an input is not confirmed on the signer's chain");
   const feeSat =
     sumOf(inputs.map((input) => wallet.utxoSat(input))) - sumOf(request.outputs.map(({ amountSat }) => amountSat));
   wallet.signInputs(transaction);

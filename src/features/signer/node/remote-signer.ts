@@ -182,7 +182,8 @@ export class LinkedSigner implements RemoteSigner {
       const onRefused = (refusal: Refused): boolean => {
         this.#refused(undefined, refusal);
         const message = `the signer refuses the transaction (rule ${refusal.rule}): ${refusal.reason}`;
-        reject(Object.assign(new BroadcastRejectedError(txid, message), { message }));
+        if (refusal.rule === 'signer_behind') reject(new ChainUnavailableError(message));
+        else reject(Object.assign(new BroadcastRejectedError(txid, message), { message }));
         return true;
       };
       // The node repeats its unconfirmed transactions with each block, so an unanswered one need not wait.
