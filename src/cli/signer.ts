@@ -25,14 +25,15 @@ import { isWrongSetting } from './wrong-setting.ts';
 const forSigner = (text: string): string =>
   text.replaceAll('chain.rpc_', 'rpc_').replace('--passphrase-file', `passphrase_file in ${SETTINGS_FILE}`);
 
-/** Writes the message alone, and the stack of an error. Other fields could hold secrets. */
+/** Writes the message alone, with a txid and the stack of an error. Other fields could hold secrets. */
 const lines =
   (label: string): LogFunction =>
   (fields: string | object, message?: string) => {
-    const { err } = fields as { err?: unknown };
+    const { err, txid } = fields as { err?: unknown; txid?: unknown };
+    const named = typeof txid === 'string' ? ` (${harmless(txid)})` : '';
     const cause = err instanceof Error ? `: ${err instanceof RunnelError ? err.message : err.stack}` : '';
     console.log(
-      `${localTimeToMs(Date.now())} ${label.padEnd(5)} ${harmless(forSigner(message ?? String(fields)))}${cause}`,
+      `${localTimeToMs(Date.now())} ${label.padEnd(5)} ${harmless(forSigner(message ?? String(fields)))}${named}${cause}`,
     );
   };
 

@@ -146,6 +146,9 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
 
     const asOwner = async (...args: string[]) => (await runnelIn(signer.folder, 'signer', ...args)).said;
     expect(await asOwner('approve', `lightning:${invoice.toUpperCase()}`)).toContain(`to the node ${bob.id}`);
+    const blank = (await bob.client.invoice({})).invoice ?? '';
+    expect(await asOwner('approve', blank, '5000')).toContain('this invoice has no amount');
+    expect(await asOwner('approve', invoice, '900000')).toContain('leave the amount out');
     expect(await asOwner('approve', ELSEWHERE, '150k')).toContain('Approved');
     expect(await asOwner('status')).toMatch(/approved +the payment[^]*a thief costs +at most [\d\s]+ sat/);
     expect(await alice.client.pay({ invoice })).toMatchObject({ status: 'succeeded' });
@@ -353,6 +356,7 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
     await expect.poll(problem, WAITING).toContain('locked this node out');
     const left = () => mine(12).then(() => signer.report());
     await expect.poll(left, WAITING).toMatchObject({ channels: [], wallet: { confirmedSat: 0n, unconfirmedSat: 0n } });
+    expect((await runnelIn(signer.folder, 'signer', 'status')).said).toContain('the signer is done');
     const hadSat = wallet.confirmedSat + wallet.unconfirmedSat + channels[0]!.balanceSat;
     expect((await signer.paidOutSat()) - beforeSat).toBeGreaterThan(hadSat - MAX_FEES_SAT);
   });

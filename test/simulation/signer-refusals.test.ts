@@ -125,7 +125,7 @@ describe('a node whose signer has its own limits', () => {
     await quiet(mesh);
     const api = apiOf(mesh, bob);
     await expect(api.open({ nodeId: alice.nodeId, amountSat: 500_000n })).rejects.toThrow('30 blocks behind');
-    await api.withdraw({ address: STRANGER, amountSat: 5_000n }).catch(() => {});
+    await expect(api.withdraw({ address: STRANGER, amountSat: 5_000n })).rejects.toThrow('30 blocks behind');
     expect(signer.signer.alarms.list()).toEqual([]);
     expect(mesh.chain.hasUnconfirmed).toBe(false);
   });

@@ -65,6 +65,8 @@ describe('a node with a validating signer', () => {
     const paymentHash = hexOf(await mesh.outcome(mesh.pay(alice, bob, 30_000_000n)));
     await mesh.runFor(11_000);
     await expect(pay(bob, carol, 1_000n)).rejects.toMatchObject({ code: 'signer_unreachable' });
+    const withdrawal = apiOf(mesh, bob).withdraw({ address: STRANGER, amountSat: 1_000n });
+    await expect(withdrawal).rejects.toMatchObject({ code: 'signer_unreachable' });
     expect(await alarms()).toMatchObject([{ code: 'signer_unreachable' }]);
     expect((await apiOf(mesh, alice).payment({ paymentHash })).status).toBe('inFlight');
     await mesh.settle();

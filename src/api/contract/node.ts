@@ -57,6 +57,7 @@ const signerInfo = z.object({
         'Why a reachable signer is out of sync: its bitcoind is unavailable, has no new blocks or cannot broadcast, or ' +
         'the signer is more than 2 blocks behind the node',
     }),
+  lockedOut: z.literal(true).optional().meta({ description: 'Present if the owner has run `runnel signer lockout`' }),
   numRequests: count.meta({ description: 'Requests that the signer has not accepted yet' }),
   blockHeight: blockHeight.optional(),
   dailyLimitSat: sat

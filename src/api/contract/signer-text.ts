@@ -1,4 +1,4 @@
-import { alarmAdvice, SIGNER_CHAIN_ADVICE } from '../../common/alarms/alarm-advice.ts';
+import { alarmAdvice, LOCKED_OUT_ADVICE, SIGNER_CHAIN_ADVICE } from '../../common/alarms/alarm-advice.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { SignerInfo } from './node.ts';
 
@@ -12,8 +12,11 @@ export interface SignerGap {
  * Returns why the node cannot count on its signer to enforce the channels now, or undefined if it can. Every view of the
  * signer and of breach cover follows this rule.
  */
-export function signerGap(signer: Pick<SignerInfo, 'state' | 'problem' | 'chainProblem'>): SignerGap | undefined {
+export function signerGap(
+  signer: Pick<SignerInfo, 'state' | 'problem' | 'chainProblem' | 'lockedOut'>,
+): SignerGap | undefined {
   const { state, problem, chainProblem } = signer;
+  if (signer.lockedOut === true) return { text: 'has locked this node out', advice: LOCKED_OUT_ADVICE };
   if (problem !== undefined) return { text: `is unreachable: ${problem}`, advice: alarmAdvice.signer_unreachable };
   if (chainProblem !== undefined) return { text: `is out of sync: ${chainProblem}`, advice: SIGNER_CHAIN_ADVICE };
   // A signer that accepts connections and then hangs stays in this state, and its last status is stale.

@@ -38,7 +38,7 @@ export const alarmAdvice = {
     'keep the node running until `runnel pending` shows that all outputs are swept, and open no other channel with this peer',
   /** The node cannot reach its validating signer. */
   signer_unreachable:
-    'start the signer with `runnel signer run` on its machine, and check signer.address; while the signer is down, nobody enforces the channels on chain; after `runnel signer lockout`, this alarm is expected',
+    'start the signer with `runnel signer run` on its machine, and check signer.address; while the signer is down, nobody enforces the channels on chain',
   /** The validating signer has refused a request, or would refuse a payment. */
   signer_refused:
     "on the signer's machine, read `runnel signer log`; if you meant the node to do this, allow one payment or withdrawal with `runnel signer approve <invoice or address>`, or change the policy in signer.toml and restart the signer; otherwise the node may be compromised: `runnel signer lockout` locks it out, closes the channels, and moves all funds to your descriptor",
@@ -133,3 +133,6 @@ export const SIGNER_CHAIN_ADVICE: string =
 
 export const adviceOn = (alarm: { readonly code: string; readonly advice?: string | undefined }): string =>
   alarm.advice ?? (alarmAdvice as Readonly<Record<string, string>>)[alarm.code] ?? '';
+
+export const LOCKED_OUT_ADVICE: string =
+  'stop this node, and begin again with a new signer and a new node; keep the old signer running until `runnel signer status` says that it is done';

@@ -72,7 +72,7 @@ const close: LocalVerb = {
 const lockout: LocalVerb = {
   words: 'signer lockout',
   summary: 'Lock the node out for good, close all channels, and move all funds to your descriptor',
-  description: `${FOLDER} Use this if you suspect a thief on the node. It cannot be undone. A signer that is down begins at its next start.`,
+  description: `${FOLDER} Use this if you suspect a thief on the node. It cannot be undone, so it asks first if it has a terminal. A signer that is down begins at its next start.`,
   example: 'runnel signer lockout',
   args: [],
   options: [],
@@ -91,7 +91,10 @@ const approve: LocalVerb = {
     new Argument('[amount]', 'Amount of a withdrawal in sat, or 0'),
   ],
   options: [
-    new Option('--max-fee <amount>', 'Routing fees to allow on top (default: 1 % of the amount, at least 5 sat)'),
+    new Option(
+      '--max-fee <amount>',
+      'Routing fees in sat to allow on top (default: 1 % of the amount, at least 5 sat)',
+    ),
   ],
   run: async (call) => (await import('./commands/approve.ts')).approve(call),
 };

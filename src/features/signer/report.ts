@@ -92,7 +92,10 @@ export function reportOf(context: SignerContext, alarms: readonly Alarm[]): Uint
       numHtlcs: htlcs.size,
       maxLossSat: costOf(exposed.get(data.channelIndex)),
     })),
-    alarms: alarms.map(({ code, message }) => ({ code, message })),
+    // After a lockout the wallet is meant to be empty.
+    alarms: alarms
+      .filter(({ code }) => code !== 'fee_reserve_low' || store.custody !== 'sweeping')
+      .map(({ code, message }) => ({ code, message })),
   };
   return new TextEncoder().encode(encodeJson(report));
 }

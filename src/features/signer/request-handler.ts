@@ -99,7 +99,7 @@ export class RequestHandler {
       // Any other error leaves the turn half done. The dispatcher would commit it after a `RunnelError`.
       if (!(error instanceof Refusal)) throw new Error(String(error), { cause: error });
       if (channelIndex !== undefined) refused.add(channelIndex);
-      return this.#refuse(request, error);
+      return isOwner ? { type: 'refused', rule: error.rule, reason: error.message } : this.#refuse(request, error);
     }
   }
 
@@ -148,13 +148,17 @@ export class RequestHandler {
         return reportOf(context, this.#parts.alarms.list());
       case 'lockOut':
         driver.turn.afterCommit(() => this.#parts.onChange());
+        if (store.custody === 'serving')
+          this.#parts.logger.warn('the owner has locked the node out: closing all channels');
         lockOut(context);
         return NOTHING;
-      case 'approve':
+      case 'approve': {
         driver.turn.afterCommit(() => this.#parts.onChange());
         store.approvals.put(request);
-        store.log.add('owner', `approved the ${request.kind} ${subjectOf(context, request)}`, request);
+        const verb = request.amountMsat > 0n ? 'approved' : 'withdrew the approval of';
+        store.log.add('owner', `${verb} the ${request.kind} ${subjectOf(context, request)}`, request);
         return NOTHING;
+      }
       case 'log':
         return new TextEncoder().encode(encodeJson(store.log.list(request)));
     }

@@ -1,4 +1,4 @@
-import { hexOf } from '../../../../protocols/hex.ts';
+import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
 import type { Approval } from '../../../../protocols/signer/messages.ts';
@@ -14,7 +14,7 @@ import { json } from '../../../common/text.ts';
 import { signerFolder } from '../../../daemon/signer/files.ts';
 import { askSigner } from './ask.ts';
 
-const EXAMPLE = 'runnel signer approve tb1q… 500000';
+const EXAMPLE = 'runnel signer approve <invoice>, or runnel signer approve <address> 500000';
 
 interface Described extends Approval {
   readonly words: string;
@@ -28,10 +28,16 @@ export async function approve(call: Parameters<LocalVerb['run']>[0]): Promise<vo
   );
   const folder = signerFolder(namedDataDir);
   const code = codeIn(given, ['bolt11', 'bolt12Invoice']);
-  const { words, ...approval } =
-    kindOf(code) === undefined
-      ? withdrawalOf(addressIn(given), (await askSigner(folder)).network, amountMsat)
-      : paymentOf(code, amountMsat, maxFeeMsat);
+  const described = async (): Promise<Described> => {
+    // `runnel signer status` names an approved payment by its hash.
+    if (amountMsat === 0n && /^[0-9a-f]{64}$/.test(code))
+      return { kind: 'payment', subject: bytesOf(code), amountMsat, words: '' };
+    if (kindOf(code) !== undefined) return paymentOf(code, amountMsat, maxFeeMsat);
+    if (maxFeeMsat !== undefined)
+      throw new UsageError("--max-fee is for invoices: a withdrawal's fee counts towards daily_fee_limit_sat", EXAMPLE);
+    return withdrawalOf(addressIn(given), (await askSigner(folder)).network, amountMsat);
+  };
+  const { words, ...approval } = await described();
   const { approvals } = await askSigner(folder, [{ type: 'approve', ...approval }]);
   const done =
     approval.amountMsat === 0n

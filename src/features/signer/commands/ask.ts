@@ -10,7 +10,7 @@ import { decode, encode } from '../../../../protocols/wire/codec.ts';
 import { TcpTowerTransport } from '../../../adapters/tcp/tower-transport.ts';
 import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
 import { systemClock } from '../../../common/runtime/clock.ts';
-import { OWNER_FILE, readOwnerAccess } from '../../../daemon/signer/files.ts';
+import { OWNER_FILE, readOwnerAccess, SIGNER_DATABASE_FILE } from '../../../daemon/signer/files.ts';
 import { staticKeyOf } from '../pairing.ts';
 import type { SignerReport } from '../report.ts';
 
@@ -29,7 +29,10 @@ export async function askForJson<Result>(folder: string, requests: readonly Requ
 }
 
 async function exchange(folder: string, requests: readonly Request[]): Promise<readonly Answer[]> {
-  const hint = "on the signer's machine, start it with `runnel signer run`, or name its data folder with --datadir";
+  const todo = existsSync(join(folder, SIGNER_DATABASE_FILE))
+    ? 'start it with `runnel signer run`'
+    : 'make one with `runnel signer init`';
+  const hint = `on the signer's machine, ${todo}, or name its data folder with --datadir`;
   const absent = new NotDoneError(exitStatus.unreachable, 'unreachable', `no signer is ready in ${folder}`, hint);
   if (!existsSync(join(folder, OWNER_FILE))) throw absent;
   const { address, signerId, secretKey } = readOwnerAccess(folder);

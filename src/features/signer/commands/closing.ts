@@ -54,6 +54,6 @@ export async function lockOut({ namedDataDir, json: asJson, surroundings, confir
   });
   const done =
     `The node is locked out. The signer force closes ${counted(channels.length, 'channel')}, and moves all funds to your descriptor.\n` +
-    'Leave it running until `runnel signer status` shows no channel and an empty wallet.';
+    'Leave it running until `runnel signer status` says that it is done, which takes days.';
   surroundings.out(`${asJson ? json({ channelIds: channels.map(({ channelId }) => channelId) }) : done}\n`);
 }

@@ -38,5 +38,7 @@ export async function showLog({
     entry.amountMsat === undefined ? undefined : formatMsat(entry.amountMsat),
     entry.text,
   ]);
-  surroundings.out(`${table(['TIME', 'KIND', 'CHANNEL', 'AMOUNT', 'WHAT'], rows, 'The log has no such entry.')}\n`);
+  surroundings.out(
+    `${table(['TIME', 'KIND', 'CHANNEL', 'AMOUNT', 'WHAT'], rows, `The log has no ${kind === undefined ? '' : 'such '}entry.`)}\n`,
+  );
 }

@@ -12,6 +12,8 @@ const LOCKED_OUT = {
   sweeping: 'locked out; the signer moves all funds to your descriptor',
 };
 
+const DONE = 'locked out; the signer is done, and all funds have gone to your descriptor';
+
 export async function showStatus({
   namedDataDir,
   json: asJson,
@@ -20,15 +22,16 @@ export async function showStatus({
   const report = await askSigner(signerFolder(namedDataDir));
   if (asJson) return surroundings.out(`${json(report)}\n`);
   const { custody, wallet, channels, alarms } = report;
+  const isDone = channels.length === 0 && wallet.confirmedSat + wallet.unconfirmedSat === 0n;
   const facts = list({
     'node id': report.nodeId,
     block: report.height,
     wallet: `${formatSat(wallet.confirmedSat)}, and ${formatSat(wallet.unconfirmedSat)} unconfirmed`,
-    ...(custody === 'serving' ? limitsOf(report) : { node: LOCKED_OUT[custody] }),
+    ...(custody === 'serving' ? limitsOf(report) : { node: isDone ? DONE : LOCKED_OUT[custody] }),
   });
   const rows = channels.map((channel) => [
     channel.shortChannelId ?? channel.channelId.slice(0, 12),
-    channel.state,
+    channel.state === 'failed' ? 'force closing' : channel.state,
     formatSat(channel.capacitySat),
     formatSat(channel.balanceSat),
     String(channel.numHtlcs),

@@ -99,6 +99,10 @@ export class SignerLink {
     return signerLinkIs(this.state, 'signs');
   }
 
+  get isLockedOut(): boolean {
+    return this.problem === LOCKED_OUT && !this.signs;
+  }
+
   get queued(): readonly Pending[] {
     return this.#queue;
   }

@@ -14,6 +14,7 @@ import type { NodeApi } from '../../../api/contract.ts';
 import type { SignerInfo } from '../../../api/contract/node.ts';
 import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
+import { LOCKED_OUT_ADVICE } from '../../../common/alarms/alarm-advice.ts';
 import { withResolvers } from '../../../common/runtime/with-resolvers.ts';
 import { counted } from '../../../common/text.ts';
 import type { Recovery } from '../../../lightning/backup/backups.ts';
@@ -43,6 +44,9 @@ const LAG_PATIENCE_MS = 20_000;
 const PATIENCE_MS = 10_000;
 /** An alarm about the limit, or about a refusal that blocks no channel, stays for this long. */
 const NOTICE_MS = 60 * 60_000;
+
+const LIMIT_ADVICE =
+  "the node has not asked its signer, and this alarm ends after an hour; to allow more, run `runnel signer approve <invoice or address>` on the signer's machine, or raise daily_limit_sat there";
 
 /** The node's side of its validating signer. */
 export class LinkedSigner implements RemoteSigner {
@@ -140,7 +144,8 @@ export class LinkedSigner implements RemoteSigner {
       wallet.cold.owns(script) ||
       this.#forecast.isApproved({ kind: 'withdrawal', subject: script, amountMsat: toMsat(value) });
     const paidMsat = toMsat(sumOf(outs.filter((output) => !isFree(output)).map(({ value }) => value)));
-    return this.#link.signs ? this.#noting(this.#forecast.refusalOf(paidMsat, 'the withdrawal')) : undefined;
+    if (this.#link.signs && this.#lag > MAX_LAG) return { code: 'signer_refused', reason: this.#lagText };
+    return this.#noting(this.#forecast.refusalOf(paidMsat, 'the withdrawal'));
   }
 
   refuseChannels(count: number, peersFeeratePerKw?: number): string | undefined {
@@ -200,6 +205,7 @@ export class LinkedSigner implements RemoteSigner {
       state,
       ...(!signs && state !== 'catchingUp' && { problem }),
       ...(chainProblem !== undefined && { chainProblem }),
+      ...(this.#link.isLockedOut && { lockedOut: true }),
       numRequests: this.#link.queued.length,
       ...(status && {
         blockHeight: status.height,
@@ -317,7 +323,11 @@ export class LinkedSigner implements RemoteSigner {
         `the signer at ${this.#where} is unreachable, so the node cannot pay, receive or forward: ${this.#link.problem}`;
       this.#tasks.after(
         PATIENCE_MS,
-        () => alarms.raise('signer_unreachable', 'signer', { message: message() }),
+        () =>
+          alarms.raise('signer_unreachable', 'signer', {
+            message: message(),
+            advice: this.#link.isLockedOut ? LOCKED_OUT_ADVICE : undefined,
+          }),
         'unreachable',
       );
     }
@@ -349,13 +359,13 @@ export class LinkedSigner implements RemoteSigner {
   }
 
   #noting(refusal: OfferRefusal | undefined): OfferRefusal | undefined {
-    if (refusal?.code === 'signer_limit') this.#notice('spending_limit', refusal.reason);
+    if (refusal?.code === 'signer_limit') this.#notice('spending_limit', refusal.reason, LIMIT_ADVICE);
     return refusal;
   }
 
-  #notice(rule: string, message: string): void {
+  #notice(rule: string, message: string, advice?: string): void {
     const { alarms } = this.#node;
-    alarms.raise('signer_refused', rule, { message, isMild: true });
+    alarms.raise('signer_refused', rule, { message, advice, isMild: true });
     this.#tasks.after(NOTICE_MS, () => alarms.clear('signer_refused', rule), rule);
   }
 }
