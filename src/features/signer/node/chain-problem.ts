@@ -2,7 +2,7 @@ import type { Status } from '../../../../protocols/signer/messages.ts';
 import { isChainAlarm } from '../../../common/alarms/chain-alarms.ts';
 
 /** The two sides have their own bitcoinds, which receive a block at different times. */
-const MAX_LAG_BLOCKS = 2;
+export const MAX_LAG_BLOCKS = 2;
 
 /** Returns why the signer could miss a breach or a deadline on chain, although it answers the node. */
 export function chainProblemOf({ alarms, height }: Status, nodeHeight: number): string | undefined {

@@ -46,7 +46,7 @@ export function withRemoteSigner<Options extends NodeOptions>(options: Options, 
   keys.attach(database);
   let linked: LinkedSigner;
   const broadcast = (transaction: Transaction): Promise<void> =>
-    isUnsigned(transaction) ? linked.spend(transaction) : chain.broadcast(transaction);
+    isUnsigned(transaction) ? linked.spends.spend(transaction) : chain.broadcast(transaction);
   return {
     ...options,
     signer: keys.signer,

@@ -4,7 +4,6 @@ import type { AddHtlcCommand, ExternalChannelEvent } from '../../../../machines/
 import { isForceable } from '../../../../machines/channel/lifecycle.ts';
 import { highestPendingFeerate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { toHostPort } from '../../../../protocols/gossip/node-address.ts';
-import { displayTxid } from '../../../../protocols/hex.ts';
 import { MAX_POINTS, standings, type Standing } from '../../../../protocols/signer/messages.ts';
 import { sumOf, toMsat, toSatFloor } from '../../../../protocols/units.ts';
 import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
@@ -13,10 +12,8 @@ import { decodeMessage, type MessageOf } from '../../../../protocols/wire/messag
 import type { NodeApi } from '../../../api/contract.ts';
 import type { SignerInfo } from '../../../api/contract/node.ts';
 import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
-import { BroadcastRejectedError, ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
 import { LOCKED_OUT_ADVICE } from '../../../common/alarms/alarm-advice.ts';
 import { withResolvers } from '../../../common/runtime/with-resolvers.ts';
-import { counted } from '../../../common/text.ts';
 import type { Recovery } from '../../../lightning/backup/backups.ts';
 import { nameOf } from '../../../lightning/chain/onchain-resolver.ts';
 import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
@@ -30,16 +27,13 @@ import type { RemoteKeys } from './keys.ts';
 import { pendingOf, SignerLink, type Pending, type Refused } from './link.ts';
 import { OfferForecast, type OfferRefusal } from './offers.ts';
 import { SignerOutbox } from './outbox.ts';
-import { spendRequest } from './requests.ts';
+import { SignerSpends } from './spends.ts';
 
 /** The node has keys for this many new channels, each with the points of its first commitments. */
 const SPARE_CHANNELS = 24;
 const SPARE_POINTS = 8;
 /** The node fetches more points when it has fewer than this many ahead. A `revoke_and_ack` needs the one after next. */
 const MIN_POINTS_AHEAD = 6;
-/** The signer signs no transaction of the wallet if it is more blocks behind. */
-const MAX_LAG = 2;
-const LAG_PATIENCE_MS = 20_000;
 /** A restart of the signer takes less, and raises no alarm. */
 const PATIENCE_MS = 10_000;
 /** An alarm about the limit, or about a refusal that blocks no channel, stays for this long. */
@@ -50,6 +44,7 @@ const LIMIT_ADVICE =
 
 /** The node's side of its validating signer. */
 export class LinkedSigner implements RemoteSigner {
+  readonly spends: SignerSpends;
   readonly #node: CoreParts;
   readonly #keys: RemoteKeys;
   readonly #link: SignerLink;
@@ -83,6 +78,7 @@ export class LinkedSigner implements RemoteSigner {
     });
     this.#forecast = new OfferForecast(node, this.#link);
     this.#outbox = new SignerOutbox(node, this.#link, this.#forecast, (...refused) => this.#refused(...refused));
+    this.spends = new SignerSpends(node, this.#link, (refusal) => this.#refused(undefined, refusal));
     this.#outbox.load();
     node.announcements.askSigner = (channelIndex, shortChannelId, use) => {
       const onDone = (result: Uint8Array): void => use(decodeMessage(result) as MessageOf<'announcement_signatures'>);
@@ -144,14 +140,15 @@ export class LinkedSigner implements RemoteSigner {
       wallet.cold.owns(script) ||
       this.#forecast.isApproved({ kind: 'withdrawal', subject: script, amountMsat: toMsat(value) });
     const paidMsat = toMsat(sumOf(outs.filter((output) => !isFree(output)).map(({ value }) => value)));
-    if (this.#link.signs && this.#lag > MAX_LAG) return { code: 'signer_refused', reason: this.#lagText };
+    const reason = this.spends.lagFault;
+    if (reason !== undefined) return { code: 'signer_refused', reason };
     return this.#noting(this.#forecast.refusalOf(paidMsat, 'the withdrawal'));
   }
 
   refuseChannels(count: number, peersFeeratePerKw?: number): string | undefined {
     if (!this.#link.signs) return "the node's signer is unreachable: try again later";
     const { maxFeeratePerKw } = this.limits();
-    if (peersFeeratePerKw === undefined && this.#lag > MAX_LAG) return this.#lagText;
+    if (peersFeeratePerKw === undefined && this.spends.lagFault !== undefined) return this.spends.lagFault;
     if ((peersFeeratePerKw ?? 0) > maxFeeratePerKw)
       return `expected a feerate of at most ${maxFeeratePerKw} sat/kw, got ${peersFeeratePerKw}`;
     const hasKeys =
@@ -169,32 +166,6 @@ export class LinkedSigner implements RemoteSigner {
     // The next channel reuses the keys of one that has signed nothing.
     if (channel.lifecycle === 'abandoned' && (data.isOpener || data.funding !== undefined)) this.#keys.abandoned(index);
     return this.#outbox.intercept(channel, event, before, effects);
-  }
-
-  /** Resolves when the signer has signed a transaction of the wallet. The signer broadcasts it. */
-  async spend(transaction: Transaction): Promise<void> {
-    // The signer has another chain backend, and may not have seen the block with the inputs yet.
-    const heights = transaction.ins.map(({ hash }) => this.#node.wallet.confirmationHeight(displayTxid(hash)) ?? 0);
-    const isBehind = (): boolean =>
-      this.#lag > MAX_LAG || heights.some((height) => height > (this.#link.status?.height ?? 0));
-    for (let waitedMs = 0; this.#link.signs && isBehind() && waitedMs < LAG_PATIENCE_MS; waitedMs += 50)
-      await this.#tasks.sleep(50);
-    const txid = transaction.getId();
-    const unreachable = (): Error => new ChainUnavailableError(`the signer is unreachable: ${this.#link.problem}`);
-    if (!this.#link.signs) throw unreachable();
-    if (isBehind()) throw new ChainUnavailableError(this.#lagText);
-    return new Promise((resolve, reject) => {
-      const onRefused = (refusal: Refused): boolean => {
-        this.#refused(undefined, refusal);
-        const message = `the signer refuses the transaction (rule ${refusal.rule}): ${refusal.reason}`;
-        if (refusal.rule === 'signer_behind') reject(new ChainUnavailableError(message));
-        else reject(Object.assign(new BroadcastRejectedError(txid, message), { message }));
-        return true;
-      };
-      // The node repeats its unconfirmed transactions with each block, so an unanswered one need not wait.
-      const onLost = (): void => reject(unreachable());
-      this.#link.push([pendingOf(spendRequest(transaction), { onDone: () => resolve(), onRefused, onLost })]);
-    });
   }
 
   info(): SignerInfo {
@@ -238,14 +209,6 @@ export class LinkedSigner implements RemoteSigner {
   reset(): void {
     this.#forecast.reset();
     this.#outbox.reset();
-  }
-
-  get #lag(): number {
-    return this.#node.feed.height - (this.#link.status?.height ?? 0);
-  }
-
-  get #lagText(): string {
-    return `the node's signer is ${counted(this.#lag, 'block')} behind: check its bitcoind, and try again`;
   }
 
   /** Compares the two sides' channels, each time that the node has reached its signer. */
