@@ -1,7 +1,8 @@
 // @module-tag long
 /** Tries to cost the owner more than the figure that `runnel signer status` prints, and to save the limits up. */
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import type { SweepRequest } from '../../src/bitcoin/sweep/sweeper.ts';
 import { highestIndexAt } from '../../src/features/signer/opening.ts';
 import { defaultSignerPolicy } from '../../src/features/signer/rules.ts';
 import { Bench, THIEFS_ADDRESS, WALLET_SAT } from '../harness/signer/bench.ts';
@@ -42,7 +43,7 @@ describe('the figure of a first day', () => {
   it.each([
     ['outputs that are not worth claiming', 1_400n],
     ['dust', 999n],
-    ['outputs that are worth a race', 150_000n],
+    ['large outputs', 150_000n],
   ])('holds for a breach at the highest feerate, full of %s', async (_, amountSat) => {
     const bench = await Bench.start({ dailyLimitSat: 10_000_000n });
     await bench.setFeerate(TEN_SAT_PER_VB);
@@ -56,7 +57,7 @@ describe('the figure of a first day', () => {
         await bench.offer(
           ours,
           by,
-          Array.from({ length: maxHtlcs }, () => bench.htlc(amountSat, 2)),
+          Array.from({ length: maxHtlcs }, () => bench.htlc(amountSat, 8)),
         ),
       ).toBe('done');
       expect(await bench.offer(ours, by, [bench.htlc(amountSat)])).toBe('channel_state');
@@ -67,6 +68,9 @@ describe('the figure of a first day', () => {
     await bench.update(ours, 'node', { feeratePerKw: 253 });
     // The thief takes its whole balance back, and so has nothing to lose.
     await bench.forward(ours, theirs, 2_400_000n);
+    const limit = vi.spyOn(bench.signer.signer.limiter, 'limit');
+    // The thief leaves the HTLCs to the signer.
+    bench.thief.loot.preimages.clear();
     bench.thief.loot.publish({ ...bench.dossier(ours), own: [breach] }, 'latest');
     await censor(bench);
     await bench.mine(8);
@@ -74,6 +78,9 @@ describe('the figure of a first day', () => {
     const lostSat = hadSat - bench.ownerSat;
     expect(lostSat).toBeLessThanOrEqual(bench.report.maxLoss.perChannelSat);
     expect(lostSat).toBeGreaterThan(20_000n);
+    // A thief who outbids these claims cannot raise their fees either.
+    const claims = limit.mock.results.flatMap(({ value }) => (value as SweepRequest).claims);
+    expect(claims.filter(({ maxFeeSat }) => maxFeeSat === undefined || maxFeeSat > 1_600n)).toEqual([]);
   });
 
   it('holds for a padded commitment with bait', async () => {
@@ -148,6 +155,16 @@ describe('the daily limits', () => {
     expect(await payMore()).toBe('spending_limit');
     bench.signer.clockSkewMs += DAY_MS;
     expect(await payMore()).toBe('done');
+  });
+
+  it('count a withdrawal for a day, if the clock was a year ahead at the time', async () => {
+    const bench = await Bench.start();
+    bench.signer.clockSkewMs = 365 * DAY_MS;
+    await bench.spend(bench.walletPayment([{ script: THIEFS_ADDRESS, amountSat: dailyLimitSat }]));
+    bench.signer.clockSkewMs = 0;
+    expect(bench.report.remaining.paymentsSat).toBe(0n);
+    bench.signer.clockSkewMs = DAY_MS;
+    expect(bench.report.remaining.paymentsSat).toBe(dailyLimitSat);
   });
 
   it('count a push on the day of the funding transaction', async () => {

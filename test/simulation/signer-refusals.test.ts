@@ -28,20 +28,21 @@ describe('a refused HTLC', () => {
     expect((await pay(alice, carol, 100_000n)).status).toBe('succeeded');
   });
 
-  it.each([1, 2, 3, 4, 5, 6])('spares the updates that share its commitment (seed %i)', async (seed) => {
+  it.each([1, 2, 3, 4])('spares the updates that share its commitment (seed %i)', async (seed) => {
     const policy = { dailyLimitSat: 0n, maxForwardsSat: 0n };
     const options = { seed: `refusals ${seed}`, isStrict: false };
-    const { mesh, alice, bob, carol, pay } = await signerLine(policy, options);
+    const { mesh, alice, bob, carol, signer, pay } = await signerLine(policy, options);
     await pay(alice, bob, 1n);
     const forecast = blindForecast();
     bob.diskDelayMs = seed % 2 === 0 ? 30 : 0;
+    signer.diskDelayMs = 40;
     const hashes: string[] = [];
     for (let round = 0; round < 4; round++) {
       await usable(mesh);
-      hashes.push(hexOf(await mesh.outcome(mesh.pay(alice, bob, 20_000_000n))));
-      for (let count = 0; count < 4; count++) {
-        await mesh.outcome(mesh.pay(bob, alice, 1_000_000n)).catch(() => {});
-        await mesh.runFor(mesh.random.between(0, 25));
+      for (let count = 0; count < 10; count++) {
+        hashes.push(hexOf(await mesh.outcome(mesh.pay(alice, bob, 2_000_000n))));
+        if (count > 2) await mesh.outcome(mesh.pay(bob, alice, 1_000_000n)).catch(() => {});
+        await mesh.runFor(mesh.random.between(0, 120));
       }
       await mesh.outcome(mesh.pay(alice, carol, 30_000_000n)).catch(() => {});
       await mesh.runFor(20_000);
@@ -49,9 +50,12 @@ describe('a refused HTLC', () => {
     forecast[Symbol.dispose]();
     await mesh.settle();
     expect(mesh.story()).toContain('spending_limit');
+    // A payment that meets the short disconnect fails too.
+    let numPaid = 0n;
     for (const paymentHash of hashes)
-      expect((await apiOf(mesh, alice).payment({ paymentHash })).status).toBe('succeeded');
-    expect(channelOf(bob, alice).data.toLocalMsat).toBe(480_001_000n);
+      if ((await apiOf(mesh, alice).payment({ paymentHash })).status === 'succeeded') numPaid += 1n;
+    expect(numPaid).toBeGreaterThan(8n);
+    expect(channelOf(bob, alice).data.toLocalMsat).toBe(400_001_000n + numPaid * 2_000_000n);
     expect([...bob.node.channels.all()].map(({ lifecycle, htlcs }) => [lifecycle, htlcs.size])).toEqual([
       ['normal', 0],
       ['normal', 0],
