@@ -126,7 +126,7 @@ describe('a lockout', () => {
 
     const api = apiOf(mesh, bob);
     expect((await api.getinfo({})).signer?.problem).toContain('locked this node out');
-    expect((await api.overview({})).cover.text).toContain('begin again with a new signer');
+    expect((await api.overview({})).cover?.text).toContain('begin again with a new signer');
     await swept();
     await mineUntil(mesh, 'the wallet is empty', () => signer.signer.context.wallet.listUnspent().length === 0);
     await mesh.mine(1);

@@ -42,6 +42,8 @@ const occasions: Readonly<Record<string, Condition>> = {
   isWorthless: mayBeUnconfirmed,
   paysSomethingElse: mayBeUnconfirmed,
   isSpendOfNothing: mayBeUnconfirmed,
+  // No state tells whether the node has a validating signer, and most nodes have none.
+  signatureRefused: { any: [] },
 };
 
 function occasionOf({ source, event, guard = '' }: ChartTransition): Condition {
