@@ -40,11 +40,12 @@ export async function stageInProcess({ finalityBlocks, signers }: Scenario, plan
     simulation: { minDelayMs: 1, maxDelayMs: plan.maxDelayMs, isStrict: true },
     adjust,
     prepare(simulation, node, words) {
-      if (!signers.includes(node.name)) return;
-      const signer = MeshSigner.of(simulation, node, {}, seedFromMnemonic(words));
-      signer.differ(simulation.random.fork(`${node.name}'s signer differs`));
+      if (signers.includes(node.name)) MeshSigner.of(simulation, node, {}, seedFromMnemonic(words));
     },
   });
+  // A signer that lagged from the start would sign a funding transaction after the blocks that are to confirm it.
+  for (const name of signers)
+    host.simulated(name).validatingSigner?.differ(host.simulation.random.fork(`${name}'s signer differs`));
   const apis = new WeakMap<Node, StepApi>();
   const api = (name: string): StepApi => {
     const simulated = host.simulated(name);
