@@ -3,7 +3,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
 import { OfferForecast } from '../../src/features/signer/node/offers.ts';
-import { channelOf, mine, quiet, tell, usable } from '../harness/endings/endings.ts';
+import { channelOf, mine, mineUntil, quiet, tell, usable } from '../harness/endings/endings.ts';
 import { apiOf, paid } from '../harness/offers/offer-mesh.ts';
 import { signerLine, STRANGER } from '../harness/signer/line.ts';
 
@@ -132,6 +132,24 @@ describe('a node whose signer has its own limits', () => {
     await expect(api.withdraw({ address: STRANGER, amountSat: 5_000n })).rejects.toThrow('30 blocks behind');
     expect(signer.signer.alarms.list()).toEqual([]);
     expect(mesh.chain.hasUnconfirmed).toBe(false);
+  });
+
+  it('fails a forward that has timed out on chain when its signer has seen that too, without an urgent alarm', async () => {
+    const { mesh, alice, bob, carol, signer, alarms } = await signerLine();
+    const { invoice, paymentHash } = await apiOf(mesh, carol).holdinvoice({ amountMsat: 200_000_000n });
+    await apiOf(mesh, alice).pay({ invoice });
+    await mesh.runFor(5_000);
+    Object.assign(signer, { blocksBehind: 2, blockDelayMs: Infinity });
+    await tell(mesh, carol, bob, { type: 'forceClose' });
+    await mineUntil(mesh, 'the signer refuses', () => signer.signer.alarms.list().length > 0);
+    expect(signer.signer.alarms.list()).toMatchObject([{ key: 'signer_behind', isMild: true }]);
+    expect(bob.node.alarms.list()).toMatchObject([{ code: 'signer_refused', isMild: true }]);
+
+    await mine(mesh);
+    await mesh.runFor(6_000);
+    expect((await apiOf(mesh, alice).payment({ paymentHash })).status).toBe('failed');
+    expect(channelOf(bob, alice).lifecycle).toBe('normal');
+    expect(await alarms()).toEqual([]);
   });
 
   it('forwards and pays at the defaults with a poor wallet', async () => {

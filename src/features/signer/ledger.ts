@@ -23,7 +23,7 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import type { AcceptedHtlc } from '../../lightning/payments/switch/accepted-htlcs.ts';
 import { htlcKey } from '../../lightning/payments/switch/htlc-key.ts';
-import type { Rules, SignerPolicy } from './rules.ts';
+import { Refusal, type Rules, type SignerPolicy } from './rules.ts';
 import type { Offer, SignerStore } from './store.ts';
 import type { UsageKind } from './usage.ts';
 
@@ -186,10 +186,16 @@ export class Ledger {
     const offer = store.forward(incoming);
     if (offer?.backing !== 'cover') return;
     const isExpiring = height() >= (this.#row('received', incoming)?.details.cltvExpiry ?? 0) - GIVE_UP_BLOCKS;
-    const givesUp = isExpiring && this.#isOnChain(offer);
+    const mayTimeOut = this.#isOnChain(offer) && !store.hasPreimage(incoming);
+    // An honest node asks too early if it has seen a block that we have not.
+    if (mayTimeOut && !isExpiring)
+      throw new Refusal(
+        'signer_behind',
+        `HTLC ${incoming.id} covers an HTLC that has not timed out on the signer's chain`,
+      );
     rules.check(
       'forward_pending',
-      givesUp && !store.hasPreimage(incoming),
+      mayTimeOut,
       () => `HTLC ${incoming.id} cannot be failed, since the outgoing HTLC that it covers is pending or fulfilled`,
     );
   }

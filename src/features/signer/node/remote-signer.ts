@@ -318,7 +318,8 @@ export class LinkedSigner implements RemoteSigner {
     const message = `the signer has refused ${what} by the rule ${rule}: ${reason}`;
     if (channelIndex === undefined || !waits) return this.#notice(rule, message);
     this.#waiting.add(channelIndex);
-    this.#node.alarms.raise('signer_refused', `channel-${channelIndex}`, { message, channelIndex });
+    const isMild = rule === 'signer_behind';
+    this.#node.alarms.raise('signer_refused', `channel-${channelIndex}`, { message, channelIndex, isMild });
   }
 
   #noting(refusal: OfferRefusal | undefined): OfferRefusal | undefined {
