@@ -34,18 +34,18 @@ export async function stageInProcess({ finalityBlocks, signers }: Scenario, plan
       },
     }),
   });
+  const started: MeshSigner[] = [];
   const { mesh, host } = await startInProcess(plan.topology, {
     seed: `scenario ${plan.seed}`,
     date: START_MS,
     simulation: { minDelayMs: 1, maxDelayMs: plan.maxDelayMs, isStrict: true },
     adjust,
     prepare(simulation, node, words) {
-      if (signers.includes(node.name)) MeshSigner.of(simulation, node, {}, seedFromMnemonic(words));
+      if (signers.includes(node.name)) started.push(MeshSigner.of(simulation, node, {}, seedFromMnemonic(words)));
     },
   });
   // A signer that lagged from the start would sign a funding transaction after the blocks that are to confirm it.
-  for (const name of signers)
-    host.simulated(name).validatingSigner?.differ(host.simulation.random.fork(`${name}'s signer differs`));
+  for (const signer of started) signer.differ(host.simulation.random.fork(`${signer.name} differs`));
   const apis = new WeakMap<Node, StepApi>();
   const api = (name: string): StepApi => {
     const simulated = host.simulated(name);
