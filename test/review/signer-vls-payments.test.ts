@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { localCommitment } from '../../machines/channel/commitments/requests.ts';
 import { fundingOf, negotiated } from '../../machines/channel/context.ts';
+import { defaultPolicy } from '../../machines/channel/policy.ts';
 import { fundingOutput } from '../../machines/commitment/funding.ts';
 import type { RequestOf } from '../../protocols/signer/messages.ts';
 import { Bench, THIEFS_ADDRESS, WALLET_SAT, type Opening } from '../harness/signer/bench.ts';
@@ -145,6 +146,27 @@ describe('a forward', () => {
     await bench.closeAll();
 
     expect(WALLET_SAT - bench.ownerSat).toBeLessThan(15_000n);
+  });
+
+  it.each([
+    ['has not expired', 'latest', 1, 'forward_pending'],
+    ['has expired', 'latest', 10, 'signer_behind'],
+    ['has expired in a commitment that no miner takes', undefined, 10, 'signer_behind'],
+    ['is missing from a revoked commitment', 'previous', 1, 'signer_behind'],
+  ] as const)('keeps its incoming HTLC if the outgoing HTLC is on chain and %s', async (_, which, blocks, rule) => {
+    const { bench, ours, theirs } = await Bench.withChannels();
+    // At the bench's own depths, one confirmation would settle the outgoing HTLC.
+    bench.signer.channelPolicy = () => defaultPolicy;
+    await bench.restart();
+    expect(await forwardFrom(bench, theirs, ours)).toBe('done');
+    if (which === undefined) {
+      bench.thief.marketPerKw = 10_000_000;
+      await bench.ask({ type: 'forceClose', channelIndex: ours });
+    } else bench.thief.loot.publish(bench.dossier(ours), which);
+    await bench.mine(blocks);
+
+    expect(bench.channel(ours).data.ending === undefined).toBe(which === undefined);
+    expect(await bench.update(theirs, 'node', { removals: [{ id: 0n, paymentPreimage: undefined }] })).toBe(rule);
   });
 });
 

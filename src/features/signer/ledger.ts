@@ -186,16 +186,16 @@ export class Ledger {
     const offer = store.forward(incoming);
     if (offer?.backing !== 'cover') return;
     const isExpiring = height() >= (this.#row('received', incoming)?.details.cltvExpiry ?? 0) - GIVE_UP_BLOCKS;
-    const mayTimeOut = this.#isOnChain(offer) && !store.hasPreimage(incoming);
+    const isUnpaidOnChain = this.#isOnChain(offer) && !store.hasPreimage(incoming);
     // An honest node asks too early if it has seen a block that we have not.
-    if (mayTimeOut && !isExpiring)
+    if (isUnpaidOnChain && !isExpiring && this.#mayFailSoon(offer))
       throw new Refusal(
         'signer_behind',
-        `HTLC ${incoming.id} covers an HTLC that has not timed out on the signer's chain`,
+        `HTLC ${incoming.id} covers an HTLC that has not failed on the signer's chain`,
       );
     rules.check(
       'forward_pending',
-      mayTimeOut,
+      isUnpaidOnChain && isExpiring,
       () => `HTLC ${incoming.id} cannot be failed, since the outgoing HTLC that it covers is pending or fulfilled`,
     );
   }
@@ -339,6 +339,14 @@ export class Ledger {
   #isOnChain({ channelIndex }: HtlcLocation): boolean {
     const data = this.#options.channels.get(channelIndex)?.data;
     return data === undefined || (data.failure ?? data.fundingSpend) !== undefined;
+  }
+
+  /** Returns whether the HTLC has expired, or a commitment is confirmed that is revoked or has no output for it. */
+  #mayFailSoon(offer: Offer): boolean {
+    const { channels, height } = this.#options;
+    if (height() >= (this.#row('offered', offer)?.details.cltvExpiry ?? 0)) return true;
+    const outputs = channels.get(offer.channelIndex)?.data.outputs ?? [];
+    return outputs.some(({ kind, htlc }) => kind !== 'htlc' && htlc?.direction === 'offered' && htlc.id === offer.id);
   }
 
   #isReady(channelIndex: number): boolean {
