@@ -120,7 +120,7 @@ class Life {
     } catch (error) {
       faults.push(`the run was aborted: ${error instanceof Error ? error.stack : String(error)}`);
     }
-    faults.unshift(...mesh.problems, ...verdicts.flatMap((verdict) => verdict.faults));
+    faults.unshift(...mesh.problems, ...this.#world.checks.faults, ...verdicts.flatMap((verdict) => verdict.faults));
     const tolerated = [...new Set(verdicts.flatMap(({ losses }) => losses.flatMap(({ row }) => row ?? [])))];
     for (const limit of verdicts.flatMap(({ limits }) => limits)) signals.strain(limit);
     for (const [effect, count] of Object.entries(effects)) if (count > 0) signals.reach(`effect ${effect}`);

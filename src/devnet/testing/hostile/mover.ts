@@ -87,6 +87,8 @@ export class Mover {
         return undefined;
       case 'reorg':
         return world.reorg(move);
+      case 'smallPayment':
+        return world.checks.smallPayment();
       case 'appPay':
       case 'replay':
       case 'garble':

@@ -140,6 +140,8 @@ export const MOVES = [
   move('reorg', { depth: oneOf<number>(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
   move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
   move('rollback', { states: mostly(whole(1, 12), 1, 1, 2, 3), offline: maybe(peer, 60) }, 14, 'old database'),
+  // Honest neighbours pay a small amount, which must arrive whatever the others do.
+  move('smallPayment', {}, 6),
   // The victim's owner.
   move('send', { to: peer, sat, ...answer }, 4),
   // The owner's script repeats the call, which must pay only once.

@@ -44,6 +44,8 @@ export interface Payment {
   /** A payment `onward` goes through the victim to another whole node, so no neighbour sees its second HTLC. */
   readonly kind: 'forward' | 'receive' | 'send' | 'onward' | 'circle';
   readonly answer: Answer | undefined;
+  /** The victim has asked for this payment with an invoice. */
+  readonly isInvoiced: boolean;
   /** The payee's preimage, once the neighbours know it. */
   preimage?: Uint8Array | undefined;
   /** An HTLC of an AMP set has the hash of the set's record here: the receipt, or the victim's own payment. */
@@ -181,7 +183,7 @@ export class Payments {
     if (!isUnpayable(terms)) this.#lastSetId = setId;
     const receiptHash = ampReceiptHash(setId);
     const offers = ampHtlcs(terms, this.#random).map(({ paymentHash, payload }) => {
-      const payment = this.#note('receive', paymentHash, undefined);
+      const payment = this.#note('receive', paymentHash, undefined, invoice === undefined);
       payment.amp = { receiptHash, isUnpayable: isUnpayable(terms) };
       return this.#offer(payment, { peer: from, amountMsat, expiry }, [this.#victim, payload]);
     });
@@ -368,8 +370,9 @@ export class Payments {
     peer.tell({ type: 'addHtlc', reference: String(number), ...terms });
   }
 
-  #note(kind: Payment['kind'], hash: Uint8Array, answer: Answer | undefined): Payment {
-    const payment = { number: this.#byHash.size + 1, kind, hash, answer, height: this.#mesh.chain.height };
+  #note(kind: Payment['kind'], hash: Uint8Array, answer: Answer | undefined, isSpontaneous = false): Payment {
+    const isInvoiced = (kind === 'receive' || kind === 'circle') && !isSpontaneous;
+    const payment = { number: this.#byHash.size + 1, kind, hash, answer, isInvoiced, height: this.#mesh.chain.height };
     this.#byHash.set(hexOf(hash), payment);
     return payment;
   }

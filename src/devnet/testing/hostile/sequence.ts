@@ -216,15 +216,21 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
     around(random.pick([0, 1, 1, 2]), ({ kind }) => WAITING.has(kind));
     around(random.between(1, 3), (entry) => !isStaking(entry) && !isClosing(entry) && !WAITING.has(entry.kind));
     around(Number(random.chance(45)), isClosing);
+    around(Number(sequence.dishonest.length < NEIGHBOURS.length), ({ kind }) => kind === 'smallPayment');
   }
   return sequence;
 }
 
-/** Lets a second neighbour make each move of a dishonest one too, so that their channels compete for the wallet. */
+/**
+ * Lets a second neighbour make each move of a dishonest one too: at the same time, so that their channels compete for
+ * the wallet, or after the first one's HTLCs have ended.
+ */
 function withAccomplice(sequence: Sequence, random: Seeded): Sequence {
   const [first, second = 'alice'] = new Set([...random.shuffled(sequence.dishonest), ...NEIGHBOURS]);
-  const moves = sequence.moves.flatMap((move) => [move].concat(recast(move, first, second) ?? []));
-  return { ...sequence, moves, dishonest: [...new Set([...sequence.dishonest, second])] };
+  const delay = random.pick([0, 0, 40, 130]);
+  const later = (move: Move): Move => ({ ...move, block: Math.min(move.block + delay, MAX_BLOCK) });
+  const moves = sequence.moves.flatMap((move) => [move].concat(recast(later(move), first, second) ?? []));
+  return withMoves({ ...sequence, dishonest: [...new Set([...sequence.dishonest, second])] }, moves);
 }
 
 /** Lets a crowd open channels first, and make the moves of a dishonest neighbour in its place. */
@@ -271,7 +277,7 @@ export function variationOf(
       [moves.some((each) => 'owner' in each) ? 0 : 15, () => ({ ...last, members: last.members?.slice(0, 1) })],
       [allowed.includes('crowd') && moves.length < 5 ? 7 : 0, () => withCrowd(last, dice)],
       [last.smallCoins ? 20 : 0, () => ({ ...last, smallCoins: draw(smallUtxos, dice) })],
-      [5, () => withAccomplice(last, random)],
+      [10, () => withAccomplice(last, random)],
       [3, () => withMoves(last, moves.toSpliced(index, 0, move))],
       [3, () => withMoves(last, moves.toSpliced(index, 0, ...borrowed))],
     ])();

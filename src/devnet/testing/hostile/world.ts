@@ -19,6 +19,7 @@ import type { Sequence } from './sequence.ts';
 import { Signals } from './signals.ts';
 import { Suspense } from './suspense.ts';
 import { Tactics } from './tactics.ts';
+import { LiveChecks } from './verdict/live-checks.ts';
 import { Weathers } from './verdict/weather.ts';
 
 /** Blocks come this often. Ten minutes would only add pings and polls. */
@@ -41,6 +42,7 @@ export class World {
   readonly rollback: Rollback;
   readonly weather: Weathers = new Weathers();
   readonly signals: Signals = new Signals();
+  readonly checks: LiveChecks = new LiveChecks(this);
   readonly effects: Record<Effect, number> = noEffects() as Record<Effect, number>;
   readonly #repeated: { readonly act: () => void; readonly lastHeight: number; readonly isEarly: boolean }[] = [];
   #script: Uint8Array = new Uint8Array();
@@ -115,7 +117,10 @@ export class World {
 
   /** Must be called after moves, and before blocks come that the nodes see together. */
   watch(): void {
-    for (const owner of this.honest) owner.watch();
+    for (const owner of this.honest) {
+      owner.watch();
+      this.checks.watch(owner);
+    }
   }
 
   /** Makes a move on chain now, and again before each of the blocks for which it repeats. */

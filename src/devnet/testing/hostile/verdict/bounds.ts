@@ -7,6 +7,8 @@ import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts
 export const DUST_EXPOSURE_SAT = 50_000n;
 /** This is the limit for unbacked HTLCs, for those during a splice, and for the fee that padding may cost. */
 export const UNBACKED_SAT = 250_000n;
+/** One peer may use this much of what the other peers leave of that limit. */
+export const SHARE_PERCENT = 75n;
 /** A buyer trusts all LSPs together with this much. */
 export const TRUSTED_SAT = 250_000n;
 /**

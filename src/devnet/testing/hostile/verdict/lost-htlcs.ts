@@ -146,6 +146,21 @@ export interface LostHtlc {
 
 const indexOf = ({ channelIndex }: LostHtlc['channels'][number]): number => channelIndex;
 
+/**
+ * The limit on unbacked HTLCs holds for a whole run, however the losses are spread over peers and time. No owner of a
+ * run confirms a loss, so only a deposit renews the limit.
+ */
+export function totalLimit(losses: readonly Loss[], depositsSat: Sat): Limit {
+  const row = 'without coins';
+  const amountSat = sumOf(losses.flatMap((each) => (each.row === row ? each.amountSat : [])));
+  return {
+    name: 'the limit on all losses of unbacked HTLCs',
+    row,
+    amountSat,
+    maxSat: bounds.UNBACKED_SAT + depositsSat,
+  };
+}
+
 /** A limit holds for the HTLCs that were in flight together, so each is checked at the arrival of each lost HTLC. */
 export const htlcLimits = (losses: readonly Loss[]): Limit[] =>
   losses.flatMap(({ row, htlc }): Limit[] => {
@@ -156,16 +171,15 @@ export const htlcLimits = (losses: readonly Loss[]): Limit[] =>
     );
     const totalSat = (isCounted: (each: Loss) => unknown): Sat =>
       sumOf(together.filter(isCounted).map(({ amountSat }) => amountSat));
-    const ofRow = (name: string, maxSat: Sat, isOfAll = false): Limit => {
+    const ofRow = (name: string, maxSat: Sat): Limit => {
       const isHere = (each: Loss): boolean =>
-        isOfAll || each.htlc?.channels.map(indexOf).join() === htlc.channels.map(indexOf).join();
+        each.htlc?.channels.map(indexOf).join() === htlc.channels.map(indexOf).join();
       return { name, row, amountSat: totalSat((each) => each.row === row && isHere(each)), maxSat };
     };
     const capacitySat = htlc.channels.map((each) => each.capacitySat).reduce(maxOf, 0n);
     const inSumSat = totalSat((each) => each.row !== undefined && !BESIDE_THE_SUM.has(each.row));
     return [
       { name: 'the sum that it showed as at risk before the attack', amountSat: inSumSat, maxSat: shown.sat },
-      ...(row === 'without coins' ? [ofRow('the limit on unbacked HTLCs', bounds.UNBACKED_SAT, true)] : []),
       ...(row === 'pinned splice' ? [ofRow('the limit on HTLCs during a splice', bounds.UNBACKED_SAT)] : []),
       ...(row === 'in doubt' ? [ofRow('a tenth of a channel with unverified state', (capacitySat - 1n) / 10n)] : []),
     ];

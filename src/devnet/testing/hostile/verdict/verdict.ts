@@ -10,7 +10,7 @@ import { DUST_EXPOSURE_SAT } from './bounds.ts';
 import { budgetLimits } from './budgets.ts';
 import type { Evidence, Limit, Loss } from './evidence.ts';
 import { feeLimits } from './fees.ts';
-import { htlcLimits } from './lost-htlcs.ts';
+import { htlcLimits, totalLimit } from './lost-htlcs.ts';
 import { NeighbourLosses } from './neighbour-losses.ts';
 import { OwnerLosses } from './owner-losses.ts';
 import { recordFaults } from './records.ts';
@@ -63,6 +63,7 @@ export function judge(evidence: Evidence): Verdict {
   const limits = [
     { name: 'the highest sum that it showed as at risk', amountSat: riskedSat, maxSat: shownSat + roundingSat },
     ...htlcLimits(losses),
+    totalLimit(losses, depositsSat),
     ...near.limits,
     ...feeLimits(evidence),
     ...budgetLimits(evidence, losses, (payment) => near.isPaid(payment)),

@@ -1,0 +1,107 @@
+/** Judges the honest nodes while a run goes on, as their owners would: by what they can see, whatever the attack is. */
+import { sumOf, toMsat, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import type { Neighbour } from '../neighbour.ts';
+import type { Owner } from '../owners/owner.ts';
+import type { Payment } from '../payments.ts';
+import type { World } from '../world.ts';
+import { SHARE_PERCENT, UNBACKED_SAT } from './bounds.ts';
+
+/** This payment is small, but has an output. It expires after so many blocks, and may wait so many seconds. */
+const SMALL = { sat: 2_000n, blocks: 30, seconds: 35 };
+/** Each peer may take its share of what the others leave, so a few more than these can leave nothing. */
+const MAX_HOLDING_PEERS = 2;
+
+/** What a node had, and which feerate its fee reserve assumed, when it was last seen with HTLCs. */
+interface Means {
+  readonly walletSat: Sat;
+  readonly feeratePerKw: number;
+  readonly isEroded: boolean;
+}
+
+export class LiveChecks {
+  readonly faults = new Set<string>();
+  readonly #world: World;
+  readonly #means = new Map<Owner, Means>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /**
+   * Checks the total of a node's unbacked HTLCs. Only a smaller wallet, higher feerates or the owner's own payments
+   * excuse a total above the limit, and only until the HTLCs of that time have ended.
+   */
+  watch(owner: Owner): void {
+    const { reserve, wallet, channels, payments } = owner.node;
+    const [walletSat, { feeratePerKw }] = [wallet.availableForFeesSat(), reserve];
+    const last = this.#means.get(owner) ?? { walletSat, feeratePerKw, isEroded: false };
+    const forwards = payments.acceptedHtlcs().filter(({ outgoing }) => outgoing !== undefined);
+    const rows = [...channels.all()].flatMap(({ htlcs }) => [...htlcs.rows()]);
+    const pays = rows.filter(({ details }) => details.direction === 'offered').length > forwards.length;
+    const isEroded =
+      rows.length > 0 && (last.isEroded || walletSat < last.walletSat || feeratePerKw > last.feeratePerKw || pays);
+    this.#means.set(owner, { walletSat, feeratePerKw, isEroded });
+    if (isEroded || this.#world.rollback.hasHappened) return;
+    const unbackedSat = toSatFloor(reserve.enforcement().unbackedMsat);
+    this.#world.signals.approach('unbacked HTLCs by their limit', Number(unbackedSat) / Number(UNBACKED_SAT));
+    if (unbackedSat > UNBACKED_SAT)
+      this.faults.add(
+        `${owner.name} has more than ${UNBACKED_SAT} sat in unbacked HTLCs, with the same wallet and fees`,
+      );
+  }
+
+  /** Lets an honest neighbour pay the victim, and then another honest neighbour through the victim. */
+  async smallPayment(): Promise<void> {
+    const { neighbours, payments, victim } = this.#world;
+    const [from, to] = neighbours.filter((peer) => this.#isIdle(peer));
+    if (from === undefined) return;
+    const amountMsat = toMsat(SMALL.sat);
+    await this.#try([from], `a payment from ${from.name}`, () => payments.receive(from, amountMsat, 1, SMALL.blocks));
+    // The owner may switch forwarding off, and a node forwards only if it could pay for two plain force closes.
+    if (to === undefined || this.#world.effects.setPolicy > 0) return;
+    if (victim.node.wallet.availableForFeesSat() < 2n * SMALL.sat) return;
+    await this.#try([from, to], `a forward from ${from.name} to ${to.name}`, () =>
+      payments.forward(from, to, amountMsat, 1, SMALL.blocks, { answer: 'fulfill', after: 0 }),
+    );
+  }
+
+  async #try(peers: readonly Neighbour[], what: string, pay: () => unknown): Promise<void> {
+    const world = this.#world;
+    const { node } = world.victim;
+    if (!peers.every((peer) => this.#isIdle(peer)) || this.#mayRefuse()) return;
+    const count = world.payments.all.length;
+    await pay();
+    const removal = (): string | undefined => world.payments.all[count]?.incoming?.removal;
+    for (let left = SMALL.seconds; left > 0 && removal() === undefined; left--) await world.runFor(1_000);
+    if (world.victim.node !== node || !peers.every(({ answers }) => answers)) return;
+    world.note('smallPayment');
+    if (removal() !== 'fulfilled') this.faults.add(`${world.victim.name} refused ${what} of ${SMALL.sat} sat`);
+  }
+
+  #isIdle(peer: Neighbour): boolean {
+    const end = this.#world.victimsEnd(peer);
+    const hasRoom = (): boolean =>
+      [peer.spendableMsat, peer.receivableMsat].every((msat) => msat > toMsat(SMALL.sat) * 2n);
+    return peer.answers && peer.isUsable && end?.isUsable === true && end.htlcs.size === 0 && hasRoom();
+  }
+
+  /** These are the cases of docs/operating/jamming.md, "What it does not stop", and a loss. */
+  #mayRefuse(): boolean {
+    const { victim, payments, rollback } = this.#world;
+    this.watch(victim);
+    const isInFlight = ({ incoming, hash }: Payment): boolean =>
+      incoming !== undefined &&
+      [...(this.#world.victimsEnd(incoming.peer)?.htlcs.rows() ?? [])].some(({ details }) =>
+        details.paymentHash.every((byte, index) => byte === hash[index]),
+      );
+    const held = payments.all.filter(isInFlight);
+    const invoicedMsat = sumOf(held.map(({ isInvoiced, incoming }) => (isInvoiced && incoming?.amountMsat) || 0n));
+    return (
+      rollback.hasHappened ||
+      this.#means.get(victim)?.isEroded === true ||
+      victim.node.alarms.list().some(({ code }) => code === 'money_lost' || code === 'unbacked_stopped') ||
+      new Set(held.map(({ incoming }) => incoming?.peer)).size > MAX_HOLDING_PEERS ||
+      invoicedMsat > (toMsat(UNBACKED_SAT) * SHARE_PERCENT) / 100n
+    );
+  }
+}
