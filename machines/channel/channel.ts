@@ -184,6 +184,7 @@ export function newChannelData({
       htlcMinimumMsat: policy.htlcMinimumMsat,
       toSelfDelay: policy.toSelfDelay,
       maxAcceptedHtlcs: Math.min(policy.maxAcceptedHtlcs, maxAcceptedHtlcs),
+      ...(policy.maxHtlcOutputs !== undefined && { maxHtlcOutputs: policy.maxHtlcOutputs }),
       upfrontShutdownScript: hasUpfrontShutdownScript === true ? shutdownScript : new Uint8Array(),
     },
     remote: undefined,

@@ -21,6 +21,8 @@ export interface SideParameters {
   /** The CSV delay, in blocks, that this side imposes on the other side's `to_local` outputs. */
   readonly toSelfDelay: number;
   readonly maxAcceptedHtlcs: number;
+  /** If set, only so many of those HTLCs may have an output in this side's commitment (`option_htlc_output_limit`). */
+  readonly maxHtlcOutputs?: number;
   readonly fundingPubkey: Uint8Array;
   readonly revocationBasepoint: Uint8Array;
   readonly paymentBasepoint: Uint8Array;

@@ -21,6 +21,8 @@ export interface ChannelPolicy extends Depths {
   /** The reserve that the peer must keep, in millionths of the capacity. */
   readonly reservePpm: bigint;
   readonly maxAcceptedHtlcs: number;
+  /** See `SideParameters`. It may be set only if the peer has offered `option_htlc_output_limit`. */
+  readonly maxHtlcOutputs?: number;
   /** If set, a new channel offers no more HTLCs at once than this, even if the peer would accept more. */
   readonly maxOfferedHtlcs?: number;
   /** The `to_self_delay` that we impose on the peer, in blocks. */

@@ -171,7 +171,8 @@ export const forwardingMachine = setup({
     waiting: {
       description:
         'The forward waits for up to 30 seconds. The incoming peer has used up its share of the outgoing channel, ' +
-        'that channel is quiescent for a splice, or its peer has not reconnected since the restart. ' +
+        'that channel is full or quiescent, the fee reserve has no room, or a peer has not reconnected since the ' +
+        'restart. ' +
         '(BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [

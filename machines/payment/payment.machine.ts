@@ -176,16 +176,15 @@ export const paymentMachine = setup({
     noteEnd: step('partFailed', (data, event) => ({ data: { failure: reasonToEnd(data, event) } })),
     noteLastFailure: step('partFailed', (_, { failure }) => ({ data: { failure } })),
     noteNoRoute: step('noRoute', (data, { failure }) => ({ data: { failure: afterAttempts(data, failure) } })),
-    awaitChannel: step('channelFull', (_, { shortChannelId }) => ({
-      effects: [{ type: 'awaitChannel', shortChannelId }],
+    awaitChannel: step('channelFull', (_, { shortChannelId, slot }) => ({
+      effects: [{ type: 'awaitChannel', shortChannelId, slot }],
     })),
     awaitRoute: always(() => ({ effects: [{ type: 'awaitRoute' }] })),
     noteBusy: always((data) => ({ data: { failure: afterAttempts(data, ROUTE_BUSY) } })),
     awaitGraph: always(() => ({ effects: [{ type: 'awaitGraph' }] })),
-    noteFull: step(['channelFull', 'giveUp'], (data, event) => {
-      const isPaused = event.type === 'giveUp' && event.isPaused === true;
-      return { data: { failure: afterAttempts(data, isPaused ? CHANNEL_PAUSED : CHANNELS_FULL) } };
-    }),
+    noteFull: step('giveUp', (data, { isPaused }) => ({
+      data: { failure: afterAttempts(data, isPaused === true ? CHANNEL_PAUSED : CHANNELS_FULL) },
+    })),
     notePeerOffline: always((data) => ({ data: { failure: afterAttempts(data, PEER_OFFLINE) } })),
     noteCanceled: always(() => ({ data: { failure: CANCELED } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
@@ -208,10 +207,7 @@ export const paymentMachine = setup({
         search: { actions: 'findFirstRoutes' },
         routesFound: { target: 'sending', actions: 'sendParts' },
         routeGiven: { target: 'guided', actions: 'sendParts' },
-        channelFull: [
-          { guard: 'isNothingOut', target: 'queued', actions: 'awaitChannel' },
-          { target: 'failing', actions: 'noteFull' },
-        ],
+        channelFull: { target: 'queued', actions: 'awaitChannel' },
         routeBusy: { target: 'queued', actions: 'awaitRoute' },
         noRoute: [
           { guard: and(['isNothingOut', 'mayWaitForGraph']), target: 'queued', actions: 'awaitGraph' },
@@ -234,7 +230,8 @@ export const paymentMachine = setup({
           { target: 'failing', actions: 'noteCanceled' },
         ],
         giveUp: [
-          { guard: not('isNothingOut'), target: 'failing', actions: 'noteBusy' },
+          { guard: and([not('isNothingOut'), 'isRouteBusy']), target: 'failing', actions: 'noteBusy' },
+          { guard: not('isNothingOut'), target: 'failing', actions: 'noteFull' },
           { guard: 'isRouteBusy', target: 'failed', actions: 'noteBusy' },
           { guard: 'isChainOld', target: 'failed', actions: 'noteChainOld' },
           { guard: 'isPeerOffline', target: 'failed', actions: 'notePeerOffline' },

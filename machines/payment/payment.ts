@@ -1,5 +1,6 @@
 import { createActor, type ActorRefFrom } from 'xstate';
 import type { Msat, NodeId } from '../../protocols/units.ts';
+import type { SlotKind } from '../channel/commitments/balances.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
 import { paymentMachine, type PaymentState } from './payment.machine.ts';
@@ -80,7 +81,7 @@ export type PaymentEvent =
    * Every route starts with a local channel that has no free HTLC slot. `shortChannelId` is the first channel of the
    * best route.
    */
-  | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
+  | { readonly type: 'channelFull'; readonly shortChannelId: bigint; readonly slot?: SlotKind }
   /**
    * Every route uses a busy remote channel. We consider a channel busy if one of our HTLCs failed at that channel while
    * we had other payments in flight over it.
@@ -120,7 +121,7 @@ export type PaymentEffect =
    */
   | { readonly type: 'findRoutes'; readonly isFirst: boolean }
   /** Requests a `search` event when the channel has a free HTLC slot, or a `giveUp` event at the payment's deadline. */
-  | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
+  | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint; readonly slot?: SlotKind | undefined }
   /**
    * Waits because a remote channel on the route is busy. Requests a `search` event when that channel may have capacity
    * again, or a `giveUp` event at the payment's deadline.

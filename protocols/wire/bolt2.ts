@@ -29,6 +29,8 @@ const openingRecords = {
   upfrontShutdownScript: record(0, restBytes),
   /** The channel type, as a feature bitfield. */
   channelType: record(1, restBytes),
+  /** With `option_htlc_output_limit`: how many of the receiver's HTLCs may have an output in the sender's commitment. */
+  maxHtlcOutputs: record(65_839, u16),
 };
 
 /**

@@ -13,7 +13,7 @@ interface Feature {
 
 /**
  * The features that we know. They come from BOLT 9, "Assigned Feature Flags", from the taproot channels extension, from
- * bLIPs 3, 39 and 50, and from lnd (`amp`).
+ * bLIPs 3, 39 and 50, and from lnd (`amp`). `option_htlc_output_limit` is Runnel's own.
  */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
@@ -47,6 +47,7 @@ export const FEATURES = {
   option_onion_messages_only_channels: { bit: 66, isRestriction: true },
   option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },
+  option_htlc_output_limit: { bit: 302 },
   option_supports_lsps: { bit: 728 },
 } as const satisfies Readonly<Record<string, Feature>>;
 

@@ -36,6 +36,7 @@ import type { MoneyFeed } from '../lightning/feed/money-feed.ts';
 import type { FeeEstimate } from '../lightning/fees/fee-estimate.ts';
 import type { FeeReserve } from '../lightning/fees/fee-reserve.ts';
 import type { FeeUpdater } from '../lightning/fees/fee-updater.ts';
+import type { UnbackedLimit } from '../lightning/fees/unbacked-limit.ts';
 import type { Announcer } from '../lightning/gossip/announcer.ts';
 import type { GossipService } from '../lightning/gossip/gossip-service.ts';
 import type { ChannelUpdates } from '../lightning/gossip/own/channel-updates.ts';
@@ -138,6 +139,7 @@ export interface ChainParts {
   readonly chainAlarms: ChainAlarms;
   readonly wallet: Wallet;
   readonly reserve: FeeReserve;
+  readonly unbackedLimit: UnbackedLimit;
   readonly closingScript: SpareScript;
   readonly feed: ChainFeed;
   readonly follower: ChainFollower;

@@ -280,6 +280,10 @@ export const stateValue: z.ZodType<StateValue> = z
   });
 
 /** The methods that can leave the wallet without UTXOs for the fees of its channels answer with this field. */
+export const slotsWarning = z.string().optional().meta({
+  description:
+    'Present if a new channel accepts fewer HTLCs because the wallet is small; the text says how to get more',
+});
 export const reserveWarning = z.string().optional().meta({
   description: "Present if the wallet's confirmed UTXOs do not cover the fee reserve; the text says what is at risk",
 });

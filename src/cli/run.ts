@@ -44,8 +44,8 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
     progress: createProgress(asJson ? undefined : surroundings.terminal),
     note: (text) => (asJson ? undefined : surroundings.err(text)),
     warned(output) {
-      const { reserveWarning } = Object(output) as { reserveWarning?: string };
-      if (reserveWarning !== undefined) call.note(`Warning: ${reserveWarning}.\n`);
+      const { reserveWarning, slotsWarning } = Object(output) as Partial<Record<string, string>>;
+      for (const text of [reserveWarning, slotsWarning]) if (text !== undefined) call.note(`Warning: ${text}.\n`);
       return output;
     },
     print(name, output, aliases) {

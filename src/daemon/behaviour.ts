@@ -18,6 +18,8 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
   return {
     towerMinGainSat: config.tower.minGainSat,
     channelPolicy: channelPolicy(config, isLight),
+    fitsHtlcsToWallet: config.channel.maxAcceptedHtlcs === undefined,
+    refusesSpontaneous: config.refuseSpontaneous,
     maxUnbackedSat: config.channel.maxUnbackedSat,
     minReserveSat: config.channel.feeReserveSat,
     maxUnfunded: { total: config.channel.maxPending, perPeer: config.channel.maxPendingPerPeer },
@@ -65,7 +67,7 @@ function channelPolicy({ channel }: Config, isLight: boolean): ChannelPolicy {
     htlcMinimumMsat: channel.htlcMinimumMsat,
     maxHtlcValueInFlightPpm: BigInt(channel.maxInFlightPpm),
     reservePpm: BigInt(channel.reservePpm),
-    maxAcceptedHtlcs: channel.maxAcceptedHtlcs,
+    maxAcceptedHtlcs: channel.maxAcceptedHtlcs ?? defaultPolicy.maxAcceptedHtlcs,
     toSelfDelay: channel.toSelfDelay ?? (isLight ? LIGHT_TO_SELF_DELAY : defaultPolicy.toSelfDelay),
     minimumDepth: channel.minDepth,
     minFundingSatoshis: channel.minFundingSat,

@@ -71,6 +71,10 @@ export interface LightningOptions extends FeatureTerms {
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
   readonly channelPolicy: ChannelPolicy;
+  /** A new channel accepts only as many HTLCs as the wallet could enforce (default: as many as the policy says). */
+  readonly fitsHtlcsToWallet?: boolean;
+  /** The node fails keysend and AMP payments for which it has issued no invoice (default: it accepts them). */
+  readonly refusesSpontaneous?: boolean;
   /** The maximum value of HTLCs in flight whose on-chain claims the wallet could not pay for. See `FeeReserve`. */
   readonly maxUnbackedSat?: Sat;
   /** The fee reserve while no HTLC is in flight (default: see `FeeReserve.neededSat`). */

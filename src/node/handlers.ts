@@ -25,6 +25,7 @@ import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';
 import { ResponseTimeouts } from '../lightning/channels/response-timeouts.ts';
 import { ResumptionWatch } from '../lightning/channels/resumption-watch.ts';
 import { SpliceRateLimit } from '../lightning/channels/splicing/splice-rate-limit.ts';
+import { slotsWarning } from '../lightning/fees/htlc-slots.ts';
 import type { NetworkHandlers } from '../lightning/network/network.ts';
 import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
@@ -147,7 +148,11 @@ function channelChanged(
   for (const feature of Object.values(parts.features)) feature.channelChanged?.(channel);
   balanceFees.consider(channel);
   if (channel.lifecycle !== 'opening' && channel.lifecycle !== 'abandoned') {
-    if (lifecycleOf(before) === 'opening') closingScript.used();
+    if (lifecycleOf(before) === 'opening') {
+      closingScript.used();
+      const warning = slotsWarning(channel.data, parts.options);
+      if (warning !== undefined) parts.peerLog(nodeId)?.info({ peer: nodeId }, warning);
+    }
     peers.want(nodeId);
   }
   announcements.update(channel);
@@ -204,6 +209,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
     others: [
       parts.offers,
       feed,
+      parts.unbackedLimit,
       streams,
       backups,
       parts.towers.revoked,

@@ -10,6 +10,7 @@ import { contributionMigrations } from '../lightning/channels/opening/contributi
 import { channelMigrations } from '../lightning/channels/schema.ts';
 import { unverifiedMigrations } from '../lightning/channels/unverified-store.ts';
 import { feedMigrations } from '../lightning/feed/schema.ts';
+import { reserveMigrations } from '../lightning/fees/reserve-store.ts';
 import { updateMigrations } from '../lightning/gossip/own/channel-updates.ts';
 import { gossipMigrations } from '../lightning/gossip/schema.ts';
 import { offersMigrations } from '../lightning/offers/schema.ts';
@@ -39,6 +40,7 @@ export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   streams: streamMigrations,
   wallet: walletMigrations,
   chain: chainMigrations,
+  'fee reserve': reserveMigrations,
   sweep: sweepMigrations,
   'seen commitments': seenCommitmentMigrations,
   peers: peerMigrations,

@@ -5,7 +5,7 @@ import { signingStep, stageOf, stateAfter, stateBefore, type Side } from '../../
 import { HtlcTable, type HtlcRows } from '../../htlc/htlc-table.ts';
 import { HtlcTally, type StateSums } from '../../htlc/htlc-tally.ts';
 import type { HtlcState } from '../../htlc/htlc.machine.ts';
-import type { ChannelData, NegotiatedChannel } from '../data.ts';
+import type { ChannelData, NegotiatedChannel, SideParameters } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
 import { onEachFunding } from '../splice/funding-views.ts';
 
@@ -132,6 +132,8 @@ export interface Affordability {
   readonly openerCostMsat: Msat;
   /** The number of HTLCs offered by `offerer`, including the HTLC being added. */
   readonly offeredCount: number;
+  /** How many of those HTLCs have an output. */
+  readonly offeredOutputs: number;
   readonly offeredMsat: Msat;
   /** The total of the trimmed (dust) HTLCs. */
   readonly dustMsat: Msat;
@@ -164,6 +166,7 @@ export function affordability(
   const offered = offerer === 'local' ? 'offered' : 'received';
   let untrimmed = options.spareHtlcs ?? 0;
   let offeredCount = 0;
+  let offeredOutputs = 0;
   let offeredMsat = 0n;
   let dustMsat = 0n;
   for (const sums of pending) {
@@ -171,11 +174,12 @@ export function affordability(
     if (options.isFree?.(sums) !== true) untrimmed += sums.count - sums.dustCount;
     if (sums.direction !== offered) continue;
     offeredCount += sums.count;
+    offeredOutputs += sums.count - sums.dustCount;
     offeredMsat += sums.amountMsat;
   }
   if (addedMsat > 0n) {
     if (addedMsat < toMsat(channel[side].dustLimitSatoshis)) dustMsat += addedMsat;
-    else untrimmed += 1;
+    else [untrimmed, offeredOutputs] = [untrimmed + 1, offeredOutputs + 1];
     offeredCount += 1;
     offeredMsat += addedMsat;
   }
@@ -184,6 +188,7 @@ export function affordability(
     remoteMsat: offerer === 'remote' ? remoteMsat - addedMsat : remoteMsat,
     openerCostMsat: toMsat(openerCost(formatOf(channel), feeratePerKw, untrimmed)),
     offeredCount,
+    offeredOutputs,
     offeredMsat,
     dustMsat,
   };
@@ -191,20 +196,30 @@ export function affordability(
 
 /** Returns the amount of the largest HTLC that `side` can offer now, or 0 if `side` cannot offer any. */
 export const spendableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
-  isFull(channel, htlcs, side) ? 0n : affordableMsat(channel, htlcs, side);
+  freeSlots(channel, htlcs, side, 'any') === 0 ? 0n : affordableMsat(channel, htlcs, side);
 
-/** Returns whether the HTLCs offered by `side` have reached the receiver's `max_accepted_htlcs`. */
-export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): boolean {
+/** Every HTLC takes one of `max_accepted_htlcs` slots. An `output` HTLC also counts towards `max_htlc_outputs`. */
+export type SlotKind = 'any' | 'output';
+
+/** Returns the kind of slot that an HTLC needs if it is offered to the side with these parameters. */
+export const slotKindOf = (receiver: SideParameters | undefined, amountMsat: Msat): SlotKind =>
+  receiver?.maxHtlcOutputs !== undefined && amountMsat >= toMsat(receiver.dustLimitSatoshis) ? 'output' : 'any';
+
+export const slotsOf = ({ maxAcceptedHtlcs, maxHtlcOutputs = Infinity }: SideParameters, kind: SlotKind): number =>
+  kind === 'any' ? maxAcceptedHtlcs : Math.min(maxAcceptedHtlcs, maxHtlcOutputs);
+
+/** Returns how many more HTLCs of this kind `side` may offer now. */
+export function freeSlots(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side, kind: SlotKind): number {
   const other: Side = side === 'local' ? 'remote' : 'local';
   const offered = side === 'local' ? 'offered' : 'received';
-  let theirs = 0;
-  let own = 0;
-  for (const { direction, state, count } of htlcSums(channel, htlcs, side)) {
+  let [theirs, own, outputs] = [0, 0, 0];
+  for (const { direction, state, count, dustCount } of htlcSums(channel, htlcs, other)) {
     if (direction !== offered) continue;
-    if (stageIn(state, other, 'next') === 'in') theirs += count;
+    if (stageIn(state, other, 'next') === 'in') [theirs, outputs] = [theirs + count, outputs + count - dustCount];
     if (stageIn(state, side, 'all') === 'in') own += count;
   }
-  return Math.max(theirs, own) >= channel[other].maxAcceptedHtlcs;
+  const free = channel[other].maxAcceptedHtlcs - Math.max(theirs, own);
+  return Math.max(kind === 'any' ? free : Math.min(free, slotsOf(channel[other], kind) - outputs), 0);
 }
 
 /**

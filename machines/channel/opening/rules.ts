@@ -275,6 +275,7 @@ function sideViolation(
         `max_accepted_htlcs of 1 to ${maxAcceptedHtlcs}`,
         message.maxAcceptedHtlcs,
       ),
+    () => bound(message.maxHtlcOutputs !== 0, 'max_accepted_htlcs', 'max_htlc_outputs of at least 1', 0),
     () =>
       bound(
         message.dustLimitSatoshis >= MIN_DUST_LIMIT_SATOSHIS &&

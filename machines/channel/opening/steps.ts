@@ -28,6 +28,7 @@ export function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_ch
     htlcMinimumMsat: message.htlcMinimumMsat,
     toSelfDelay: message.toSelfDelay,
     maxAcceptedHtlcs: message.maxAcceptedHtlcs,
+    ...(message.maxHtlcOutputs !== undefined && { maxHtlcOutputs: message.maxHtlcOutputs }),
     fundingPubkey: message.fundingPubkey,
     revocationBasepoint: message.revocationBasepoint,
     paymentBasepoint: message.paymentBasepoint,

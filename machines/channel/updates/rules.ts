@@ -5,9 +5,9 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { stageOf, type Side } from '../../htlc/htlc-states.ts';
 import type { HtlcTable } from '../../htlc/htlc-table.ts';
 import type { StateSums } from '../../htlc/htlc-tally.ts';
-import { affordability, feerateOf } from '../commitments/balances.ts';
+import { affordability, feerateOf, type Affordability } from '../commitments/balances.ts';
 import { negotiated } from '../context.ts';
-import type { NegotiatedChannel } from '../data.ts';
+import type { NegotiatedChannel, SideParameters } from '../data.ts';
 import type { AddHtlcCommand } from '../events.ts';
 import { formatRulesOf } from '../opening/channel-type.ts';
 import { feerateViolation } from '../opening/rules.ts';
@@ -31,6 +31,10 @@ const BADONION = 0x8000;
  * in a different order than its node did, so it checks the balances of each whole commitment instead.
  */
 const checksFunds = ({ signing }: NegotiatedChannel): boolean => signing !== 'validating';
+
+/** Enforces `max_htlc_outputs`, which follows the rule for `max_accepted_htlcs` but leaves out trimmed HTLCs. */
+const outputsViolation = ({ maxHtlcOutputs = Infinity }: SideParameters, sums: Affordability, code: string): Verdict =>
+  must(sums.offeredOutputs <= maxHtlcOutputs, code, `at most ${maxHtlcOutputs} HTLC outputs`, sums.offeredOutputs);
 
 /**
  * Checks whether we may offer an HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). The HTLC must be valid in both
@@ -72,6 +76,7 @@ function offerViolationOn(
         `at most ${remote.maxAcceptedHtlcs} HTLCs offered at once`,
         theirs.offeredCount,
       ),
+    () => outputsViolation(remote, theirs, 'htlc_too_many'),
     () =>
       must(
         theirs.offeredMsat <= remote.maxHtlcValueInFlightMsat,
@@ -183,6 +188,7 @@ function addViolation(
         `at most ${local.maxAcceptedHtlcs} HTLCs`,
         ours.offeredCount,
       ),
+    () => outputsViolation(local, ours, 'add_too_many'),
     () =>
       must(
         ours.offeredMsat <= local.maxHtlcValueInFlightMsat,

@@ -1,11 +1,13 @@
 /** Tells the owner when a command leaves the node without the UTXOs that its channels may need for fees. */
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { FeeReserve as Coins } from '../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { depositAddress } from '../../common/deposit-address.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { slotsWarning } from '../../lightning/fees/htlc-slots.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import type { Token } from '../tokens/token.ts';
@@ -72,6 +74,17 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
       const result = await method(...args);
       return { ...result, ...spendingWarning(node, before) };
     };
+  const opening =
+    <Args extends unknown[], Result extends { fundingTxid: string }>(method: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result & Warned> => {
+      const result = await spending(method)(...args);
+      const isNew = ({ data: { funding } }: LiveChannel): boolean =>
+        !!funding && displayTxid(funding.txid) === result.fundingTxid;
+      const [warning] = [...node.channels.all()]
+        .filter(isNew)
+        .flatMap(({ data }) => slotsWarning(data, node.options) ?? []);
+      return { ...result, ...(warning !== undefined && { slotsWarning: warning }) };
+    };
   const receiving =
     <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends Output<'invoice'>>(
       method: (...args: Args) => Promise<Result>,
@@ -94,8 +107,8 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
     estimatefee: async (...args) => ({ ...(await api.estimatefee(...args)), ...signerMark(node) }),
     withdraw: spending(api.withdraw),
     bumpfee: spending(api.bumpfee),
-    open: spending(api.open),
-    openmany: spending(api.openmany),
+    open: opening(api.open),
+    openmany: opening(api.openmany),
     spliceIn: spending(api.spliceIn),
     // A restricted token may open a stream channel, and must not learn what the wallet holds.
     openstream: (input, caller, hangup) =>

@@ -24,7 +24,15 @@ export function walletApi(
   node: ApiNode,
 ): Pick<
   NodeApi,
-  'newaddress' | 'balance' | 'utxos' | 'freezeutxo' | 'unfreezeutxo' | 'withdraw' | 'consolidate' | 'bumpfee'
+  | 'newaddress'
+  | 'balance'
+  | 'utxos'
+  | 'freezeutxo'
+  | 'unfreezeutxo'
+  | 'confirmloss'
+  | 'withdraw'
+  | 'consolidate'
+  | 'bumpfee'
 > {
   const { chain, clock } = node.options;
   let withdrawals = 0;
@@ -66,6 +74,7 @@ export function walletApi(
       })),
       ...signerMark(node),
     }),
+    confirmloss: async () => ({ lostSat: node.unbackedLimit.confirm(), maxUnbackedSat: node.unbackedLimit.sat }),
     freezeutxo: async ({ utxos }) => {
       node.wallet.freeze(utxos.map(parseOutpoint));
       return { frozenSat: node.wallet.frozenSat() };

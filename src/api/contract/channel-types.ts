@@ -250,6 +250,9 @@ const limits = z
     }),
     htlcMinimumMsat: limitMsat,
     maxAcceptedHtlcs: u16,
+    maxHtlcOutputs: u16
+      .optional()
+      .meta({ description: 'How many of those HTLCs may be above the dust limit; absent if all may' }),
     toSelfDelay: u16.meta({
       description:
         'CSV delay: blocks that the other side must wait for its own funds after it force closes the channel',

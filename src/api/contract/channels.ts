@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import {
   reserveWarning,
+  slotsWarning,
   bitcoinAddress,
   channelId,
   channelRef,
@@ -207,6 +208,7 @@ export const channelsMethods = {
       dualFunding: dualFunding.optional(),
       warning: unsignedWarning,
       reserveWarning,
+      slotsWarning,
     }),
     cli: {
       args: ['nodeId', 'amountSat'],

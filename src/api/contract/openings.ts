@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import {
   reserveWarning,
+  slotsWarning,
   bitcoinAddress,
   channelId,
   feeratePerKw,
@@ -85,6 +86,7 @@ export const openingsMethods = {
       ),
       warning: unsignedWarning,
       reserveWarning,
+      slotsWarning,
     }),
     cli: {
       verb: 'open --many',

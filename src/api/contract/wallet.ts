@@ -185,6 +185,23 @@ export const walletMethods = {
     },
   }),
   ...freezeMethods,
+  confirmloss: method({
+    summary: 'Accept unbacked HTLCs again after a loss',
+    description:
+      'Use this after the alarm unbacked_stopped. The node then again accepts HTLCs that its wallet could not ' +
+      'enforce, and so can lose channel.max_unbacked_sat once more. A deposit is safer.',
+    http: { method: 'POST', path: '/v1/wallet/confirmloss', onlyReads: false, needsChain: false },
+    needs: 'all',
+    input: z.strictObject({}),
+    output: z.object({
+      lostSat: sat.meta({
+        description: 'Total of the HTLCs that were not claimed in time since the last confirmation',
+      }),
+      maxUnbackedSat: sat.meta({ description: 'The limit on unbacked HTLCs that now applies' }),
+    }),
+    cli: { args: [], example: 'runnel confirmloss' },
+    example: { input: {}, output: { lostSat: '250000', maxUnbackedSat: '250000' } },
+  }),
   transactions: method({
     summary: 'List the transactions of the on-chain wallet',
     description:

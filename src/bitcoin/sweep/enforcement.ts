@@ -24,6 +24,8 @@ import { feeOf } from './fee-policy.ts';
  * Enforcement costs are computed at this multiple of the fee estimate, since feerates may rise after we accept an HTLC.
  */
 export const FEERATE_MULTIPLE = 2;
+/** They are computed at 10 sat/vB or more. */
+export const MIN_FEERATE_PER_KW = 2_500;
 
 /**
  * `CPFP_WEIGHT` is the weight of a CPFP transaction. `UTXO_AND_CHANGE_WEIGHT` is the weight of the wallet input and
@@ -60,6 +62,8 @@ export interface HtlcAtStake {
   readonly channels: readonly ChannelOutputs[];
   /** The number of HTLCs that this entry stands for (default 1). `amountMsat` is their total. */
   readonly count?: number;
+  /** Ranks the HTLC by how expensive its incoming channel is to enforce (default 1). It must never change. */
+  readonly costFactor?: Sat;
 }
 
 export interface EnforcementTerms {
@@ -72,15 +76,8 @@ export interface EnforcementTerms {
    * enforce in the worst case.
    */
   readonly maxUnbackedMsat: Msat;
-  /**
-   * The indexes of the channels that have the lowest priority for wallet funds. When the node accepted its latest HTLC,
-   * the wallet was already unable to pay the worst-case fees of these channels.
-   *
-   * Priority normally depends on the amount at stake, and a peer can change that amount by settling HTLCs. Without this
-   * set, a channel that is expensive to enforce could gain priority, and take away the funds set aside for several
-   * cheaper channels.
-   */
-  readonly last?: ReadonlySet<number> | undefined;
+  /** This much of the wallet's funds is left out, for other peers. */
+  readonly keptSat?: Sat;
   readonly heldSat?: HeldSat | undefined;
 }
 
@@ -102,6 +99,8 @@ export interface ChannelShare {
    * the HTLC transactions.
    */
   readonly baseSat: Sat;
+  /** The fees for a commitment that contains only the HTLCs at stake, and for their HTLC transactions. */
+  readonly unpaddedSat: Sat;
   /**
    * The fees for the commitment's additional HTLC outputs, on top of the single output that `baseSat` covers.
    * `presentPaddingSat` applies to the current commitment. `worstPaddingSat` applies to the worst case, in which the
@@ -109,17 +108,9 @@ export interface ChannelShare {
    */
   readonly presentPaddingSat: Sat;
   readonly worstPaddingSat: Sat;
-  /** True if the wallet can pay this channel's worst-case fees, on top of the funds reserved for other channels. */
+  /** True if the wallet can pay the worst-case fees of this channel, and of every channel with a higher priority. */
   readonly isBacked: boolean;
-  /**
-   * True if the wallet can pay the worst-case fees of this channel, plus those of every channel that has a higher
-   * priority for wallet funds.
-   */
-  readonly fits: boolean;
-  /**
-   * True if the wallet must be able to pay this channel's worst-case fees. If the wallet could not pay them, the total
-   * value of unbacked HTLCs would exceed `maxUnbackedMsat`.
-   */
+  /** True if the wallet must be able to pay this channel's worst-case fees: see `requiredChannels`. */
   readonly isRequired: boolean;
   /** The amount that the wallet must keep available for this channel's on-chain fees. */
   readonly neededSat: Sat;
@@ -133,11 +124,10 @@ export interface Enforcement {
    * of priority: earlier channels get wallet funds first.
    */
   readonly shares: ReadonlyMap<number, ChannelShare>;
-  /**
-   * True if the wallet could pay the fees of all channels, assuming that no peer pads our commitment. An unpadded
-   * commitment contains only the HTLCs at stake.
-   */
-  readonly coversUnpadded: boolean;
+  /** True if every required channel is backed. The unbacked HTLCs are then within their limit. */
+  readonly isCovered: boolean;
+  /** What the wallet can pay in fees. */
+  readonly availableSat: Sat;
   /**
    * The total value of the unbacked HTLCs. An HTLC is unbacked if it involves a channel whose worst-case fees the
    * wallet cannot pay.
@@ -155,48 +145,43 @@ export interface Enforcement {
 }
 
 /**
- * Allocates the wallet's funds to the channels, in two passes:
- * 1. Every channel gets its base fees (`baseSat`). This way, a peer cannot use padding in one channel to drain the
- *    funds that we need to close our channels with honest peers.
- * 2. The remaining funds cover each channel's worst-case fees, starting with the channel that has the most at stake.
- *
- * The second pass stops at the first channel whose worst case cannot be fully covered. That channel gets the leftover
- * funds, which may still be enough to enforce its HTLCs.
+ * Allocates the wallet's funds to the channels' worst-case fees. Required channels come first, and then those with the
+ * most at stake. The first channel that cannot be fully covered gets the leftover funds, which may still be enough to
+ * enforce its HTLCs.
  */
 export function enforcement(terms: EnforcementTerms): Enforcement {
-  const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last, heldSat } = terms;
-  const isLast = ({ channelIndex }: ChannelCost): number => (last?.has(channelIndex) === true ? 1 : 0);
+  const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, keptSat = 0n, heldSat } = terms;
+  const required = requiredChannels(htlcs, maxUnbackedMsat);
+  const rankOf = ({ channelIndex }: ChannelCost): number => (required.has(channelIndex) ? 0 : 1);
   const costs = channelCosts(htlcs, feeratePerKw).sort(
-    (a, b) => isLast(a) - isLast(b) || Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex,
+    (a, b) => rankOf(a) - rankOf(b) || Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex,
   );
-  const maxInputs = maxFeeInputs(costs.flatMap(({ format, outputs }) => (outputs ? format : [])));
-  const availableSat = worthForFees(utxos, feeratePerKw, maxInputs);
-  const lackingSat = ({ channelIndex }: ChannelCost, sat: Sat): Sat =>
-    maxOf(sat - (heldSat?.get(channelIndex) ?? 0n), 0n);
-  let leftSat = availableSat - sumOf(costs.map((cost) => lackingSat(cost, cost.baseSat)));
-  const isBaseCovered = leftSat >= 0n;
-  const singles = new Singles(utxos);
-  const numFitting = costs.findIndex((cost) => {
-    const worstSat = lackingSat(cost, worstSatOf(cost));
-    leftSat -= worstSat - lackingSat(cost, cost.baseSat);
-    return leftSat < 0n || (worstSat > 0n && !singles.keep(singleSatOf(cost)));
-  });
-  const numRequired = countRequired(costs, htlcs, maxUnbackedMsat);
-  const shares = new Map<number, ChannelShare>();
-  for (const [rank, cost] of costs.entries()) {
-    const { channelIndex, baseSat, presentPaddingSat, worstPaddingSat } = cost;
-    const [isRequired, fits] = [rank < numRequired, numFitting < 0 || rank < numFitting];
+  const formats = costs.flatMap(({ format, outputs }) => (outputs ? format : []));
+  const [singles, shares] = [new Singles(utxos), new Map<number, ChannelShare>()];
+  const availableSat = worthForFees(utxos, feeratePerKw, maxFeeInputs(formats)) - keptSat;
+  let [leftSat, isBacked] = [availableSat, true];
+  for (const cost of costs) {
+    const { channelIndex, baseSat, presentPaddingSat } = cost;
+    const lackingSat = maxOf(worstSatOf(cost) - (heldSat?.get(channelIndex) ?? 0n), 0n);
+    leftSat -= lackingSat;
+    isBacked &&= leftSat >= 0n && (lackingSat === 0n || singles.keep(singleSatOf(cost)));
+    const isRequired = required.has(channelIndex);
     const neededSat = isRequired ? worstSatOf(cost) : baseSat + presentPaddingSat;
-    const isBacked = fits || (isBaseCovered && worstPaddingSat === 0n);
-    const singleSat = isRequired ? singleSatOf(cost) : 0n;
-    shares.set(channelIndex, { isBacked, fits, isRequired, neededSat, singleSat, ...cost });
+    shares.set(channelIndex, {
+      isBacked,
+      isRequired,
+      neededSat,
+      singleSat: isRequired ? singleSatOf(cost) : 0n,
+      ...cost,
+    });
   }
   const unbacked = htlcs.filter(({ channels }) =>
     channels.some(({ channelIndex }) => shares.get(channelIndex)?.isBacked !== true),
   );
   return {
     shares,
-    coversUnpadded: availableSat >= sumOf(costs.map(({ unpaddedSat }) => unpaddedSat)),
+    isCovered: [...required].every((index) => shares.get(index)?.isBacked),
+    availableSat,
     unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
     neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
     singlesSat: [...shares.values()].flatMap(({ singleSat }) => singleSat || []),
@@ -226,6 +211,11 @@ const pinWeight = (weight: number): number => Math.max(MAX_TRUC_CHILD_WEIGHT, Ma
 export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numClaims: number): number =>
   commitmentWeight(format, numOutputs) + CPFP_WEIGHT + claimsWeight(format, numClaims);
 
+/** Returns the worst-case fees for enforcing one large HTLC in a commitment with up to `numOutputs` HTLC outputs. */
+export const worstCloseSat = (format: ChannelFormat, numOutputs: number, feeratePerKw: number): Sat =>
+  feeOf(forceCloseWeight(format, 1, 1), feeratePerKw) +
+  paddingBudgetSat(format, commitmentWeight(format, numOutputs), 0n, feeratePerKw);
+
 /**
  * Returns our fee budget for the extra weight that a malicious peer can add to a force close. The extra weight consists
  * of:
@@ -249,7 +239,7 @@ const claimsWeight = (format: ChannelFormat, numClaims: number): number =>
   UTXO_AND_CHANGE_WEIGHT + numClaims * htlcTransactionWeight(format, 'received');
 
 type ChannelCost = ChannelOutputs &
-  Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'presentPaddingSat' | 'worstPaddingSat'> & { readonly unpaddedSat: Sat };
+  Pick<ChannelShare, 'stakeMsat' | 'baseSat' | 'unpaddedSat' | 'presentPaddingSat' | 'worstPaddingSat'>;
 
 const worstSatOf = ({ baseSat, worstPaddingSat }: ChannelCost): Sat => baseSat + worstPaddingSat;
 
@@ -287,20 +277,18 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
 }
 
 /**
- * Returns the number of channels whose worst-case fees the wallet must cover, in order to keep the unbacked HTLCs
- * within `maxUnbackedMsat`. We count from the start of `costs`, which is sorted with the highest-priority channel
- * first.
+ * Returns the channels that the wallet must back. The HTLCs that are worth least for their cost need no backing, up to
+ * a total of `maxUnbackedMsat`. Every other HTLC makes its channels required.
+ *
+ * An HTLC's rank never changes, so removing HTLCs can only make fewer channels required. That is why neither a peer's
+ * settlements nor a restart can raise the unbacked total above its limit.
  */
-function countRequired(costs: readonly ChannelCost[], htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): number {
-  const ranks = new Map(costs.map(({ channelIndex }, rank) => [channelIndex, rank]));
-  // A forward is backed only if the wallet can pay the worst-case fees of both its channels. Wallet funds go to the
-  // channels in order of priority, so the outcome depends on the lower-priority channel. We therefore count the
-  // forward's amount under that channel.
-  const dependingMsat = costs.map(() => 0n);
-  for (const { amountMsat, channels } of htlcs) {
-    const rank = Math.max(...channels.map(({ channelIndex }) => ranks.get(channelIndex) ?? 0));
-    dependingMsat[rank] = (dependingMsat[rank] ?? 0n) + amountMsat;
-  }
-  let unbackedMsat = 0n;
-  return dependingMsat.findLastIndex((amountMsat) => (unbackedMsat += amountMsat) > maxUnbackedMsat) + 1;
+function requiredChannels(htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): Set<number> {
+  const worthOf = ({ amountMsat, costFactor = 1n }: HtlcAtStake): number => Number(amountMsat) / Number(costFactor);
+  const required = new Set<number>();
+  let totalMsat = 0n;
+  for (const { amountMsat, channels } of htlcs.toSorted((a, b) => worthOf(a) - worthOf(b)))
+    if (amountMsat > maxUnbackedMsat || (totalMsat += amountMsat) > maxUnbackedMsat)
+      for (const { channelIndex } of channels) required.add(channelIndex);
+  return required;
 }

@@ -47,7 +47,7 @@ export function keptFunds(
   // `FEERATE_MULTIPLE` times the estimated feerate. If feerates rise, the wallet may no longer cover this channel's
   // share, even though the share is mandatory (`isRequired`). This channel may then spend the other channels' safety
   // margins, but must leave those channels enough to pay the estimated feerate.
-  const margin = share?.isRequired && !share.fits ? BigInt(FEERATE_MULTIPLE) : 1n;
+  const margin = share?.isRequired && !share.isBacked ? BigInt(FEERATE_MULTIPLE) : 1n;
   const kept = { share, backedSat: 0n, largerSat: 0n, allSat: 0n, singlesSat: [] as Sat[] };
   let isEarlier = share !== undefined;
   for (const [index, other] of all?.shares ?? []) {
@@ -56,10 +56,10 @@ export function keptFunds(
       continue;
     }
     const lackingSat = (sat: Sat): Sat => maxOf(sat - (heldSat?.get(index) ?? 0n), 0n);
-    if (other.fits && (isEarlier || (other.isRequired && share !== undefined)))
+    if (other.isBacked && (isEarlier || (other.isRequired && share !== undefined)))
       kept.backedSat += lackingSat((other.baseSat + other.worstPaddingSat) / margin);
     if (other.isRequired && isEarlier) kept.largerSat += lackingSat(other.neededSat / margin);
-    if (other.fits && lackingSat(other.singleSat / margin) > 0n) kept.singlesSat.push(other.singleSat / margin);
+    if (other.isBacked && lackingSat(other.singleSat / margin) > 0n) kept.singlesSat.push(other.singleSat / margin);
     kept.allSat += lackingSat(other.neededSat);
   }
   return kept;

@@ -1,6 +1,7 @@
 import { sumOf, type Sat } from '../../../protocols/units.ts';
 import { dryRun, type Database } from '../../common/storage/database.ts';
 import { WalletError } from '../wallet/errors.ts';
+import type { Outpoint } from '../wallet/records.ts';
 import { without } from '../wallet/utxo-set.ts';
 import { BudgetExceededError } from './errors.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
@@ -72,6 +73,14 @@ export class SweepBook {
     return held;
   }
 
+  /**
+   * Returns the wallet UTXOs of earlier attempts whose claims are unresolved. A mempool that has refused the RBF attempt
+   * still has the earlier one, and a withdrawal that spends such a UTXO would evict it.
+   */
+  replacedInputs(): Outpoint[] {
+    return this.#takers.size === 0 ? [] : this.#store.replacedInputs().filter(({ claim }) => this.#takers.has(claim));
+  }
+
   /** Returns the active sweep that spends an output. `key` is the output's `outpointKey`. */
   takerOf(key: string): Sweep | undefined {
     return this.#takers.get(key);
@@ -90,6 +99,9 @@ export class SweepBook {
       const made: Sweep = { ...details, txid, transaction, feeSat, feeratePerKw, endedHeight: undefined };
       this.#wallet?.recordTransaction(made.transaction);
       this.#store.add(made);
+      const [claim] = replaced?.claimed ?? [];
+      if (replaced && claim)
+        this.#store.addReplacedInputs(claim.key, without(walletInputsOf(replaced), walletInputsOf(made)));
       return made;
     });
     if (replaced !== undefined) this.#forget(replaced);
@@ -162,6 +174,8 @@ export class SweepBook {
    */
   settle(isWanted: (key: string, sweep: Sweep) => boolean, height: number): void {
     const sweeps = Array.from(this.#sweeps.values());
+    for (const { claim } of this.#store.replacedInputs())
+      if (!this.#takers.has(claim)) this.#database.transaction(() => this.#store.removeReplacedInputs(claim));
     for (const sweep of sweeps) {
       const wanted = sweep.claimed.filter(({ key }) => isWanted(key, sweep)).length;
       const isWhole = wanted === sweep.claimed.length;

@@ -3,6 +3,7 @@ import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import { checkColumns, RowReader } from '../../common/storage/row-reader.ts';
 import { storedTransaction } from '../chain/stored-transaction.ts';
+import type { Outpoint } from '../wallet/records.ts';
 import { outpointKey, type Sweep } from './sweep.ts';
 
 export const sweepMigrations: readonly Migration[] = [
@@ -36,6 +37,18 @@ export const sweepMigrations: readonly Migration[] = [
     sql: `
       -- What the wallet has paid lately for the commitments of empty zero-fee channels: see empty-closes.ts.
       CREATE TABLE subsidies (anchor TEXT PRIMARY KEY, amount_sat INTEGER NOT NULL, height INTEGER NOT NULL) STRICT;
+    `,
+  },
+  {
+    name: 'UTXOs of replaced sweeps',
+    sql: `
+      -- The wallet UTXOs that earlier attempts to claim an output have spent. Those attempts may still be in a mempool.
+      CREATE TABLE replaced_inputs (
+        claim TEXT NOT NULL,
+        txid TEXT NOT NULL,
+        output_index INTEGER NOT NULL,
+        PRIMARY KEY (claim, txid, output_index)
+      ) STRICT, WITHOUT ROWID;
     `,
   },
 ];
@@ -86,6 +99,19 @@ export class SweepStore {
         channelIndex,
       );
     }
+  }
+
+  replacedInputs(): (Outpoint & { readonly claim: string })[] {
+    return this.#database.all('SELECT claim, txid, output_index AS outputIndex FROM replaced_inputs');
+  }
+
+  addReplacedInputs(claim: string, utxos: readonly Outpoint[]): void {
+    for (const { txid, outputIndex } of utxos)
+      this.#database.run('INSERT OR IGNORE INTO replaced_inputs VALUES (?, ?, ?)', claim, txid, outputIndex);
+  }
+
+  removeReplacedInputs(claim: string): void {
+    this.#database.run('DELETE FROM replaced_inputs WHERE claim = ?', claim);
   }
 
   setEnded(txid: DisplayTxid, height: number | undefined): void {

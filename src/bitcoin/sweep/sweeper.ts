@@ -194,6 +194,11 @@ export class Sweeper {
     return (this.#book.takerOf(this.#planner.anchorOf(txid) ?? '')?.claimed.length ?? 0) > 1;
   }
 
+  /** See `SweepBook.replacedInputs`. */
+  replacedInputs(): ReturnType<SweepBook['replacedInputs']> {
+    return this.#book.replacedInputs();
+  }
+
   /** Returns true if sweeping the output is postponed because it is currently uneconomical. */
   isPostponed(outpoint: Outpoint): boolean {
     return this.#planner.isPostponed(outpointKey(outpoint));

@@ -4,7 +4,7 @@ import type { Database } from '../../common/storage/database.ts';
 import { WalletError } from './errors.ts';
 import { outpointText, type Outpoint, type Utxo } from './records.ts';
 import type { WalletStore } from './store.ts';
-import type { UtxoSet } from './utxo-set.ts';
+import { without, type UtxoSet } from './utxo-set.ts';
 
 const PROBLEMS = {
   duplicate: 'is named twice',
@@ -41,9 +41,10 @@ export class CoinControl {
 
   /** Returns the chosen UTXOs if all may be spent. `change` lists the unconfirmed outputs that may. */
   spendable(outpoints: readonly Outpoint[], change: readonly Utxo[]): Utxo[] {
-    const allowed = new Set([...this.#utxoSet.confirmed(), ...change].map(outpointText));
+    const allowed = new Set([...this.#utxoSet.spendable(), ...change].map(outpointText));
     return this.#unreserved(outpoints).map((utxo) => {
       if (allowed.has(outpointText(utxo))) return utxo;
+      if (without([utxo], this.#utxoSet.confirmed()).length === 0) throw refusal(utxo, 'reserved');
       throw refusal(utxo, utxo.isFrozen ? 'frozen' : utxo.blockHeight === undefined ? 'unconfirmed' : 'immature');
     });
   }

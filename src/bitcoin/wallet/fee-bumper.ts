@@ -306,7 +306,7 @@ export class FeeBumper {
       return { utxos: old.utxos, outputs: [...outputs, feeOutput], feeOutput, weight };
     }
     const inputs = old.utxos.map(({ amountSat }) => ({ amountSat, weight: INPUT_WEIGHT }));
-    const funds = selectFunds({ inputs, outputs, feeratePerKw, extraFeeSat }, [], this.#options.utxos.confirmed());
+    const funds = selectFunds({ inputs, outputs, feeratePerKw, extraFeeSat }, [], this.#options.utxos.spendable());
     const added = funds.utxos.map((utxo) => ({ ...utxo, script: this.#options.addresses.scriptAt(utxo) }));
     const utxos = [...old.utxos, ...added];
     if (funds.changeSat === 0n) return { utxos, outputs, feeOutput: undefined, weight: funds.weight };

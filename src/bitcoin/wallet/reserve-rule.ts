@@ -193,9 +193,11 @@ export class ReserveRule {
 
   /** Throws `fee_reserve` unless the confirmed UTXOs can do without those that the owner wants to freeze. */
   checkFreezing(utxos: readonly Outpoint[]): void {
-    const { neededSat: reserveSat, availableSat } = this.status();
-    const leftSat = this.worthSat(without(this.#utxoSet.confirmed(), utxos), this.singlesSat());
-    if (leftSat >= reserveSat || leftSat >= availableSat) return;
+    const [reserveSat, all] = [this.neededSat(), this.#utxoSet.confirmed()];
+    const left = without(all, utxos);
+    const leftSat = this.worthSat(left, this.singlesSat());
+    // A wallet that is already short may still need every UTXO that can pay a fee, not only the largest.
+    if (leftSat >= reserveSat || this.worthSat(left) >= this.worthSat(all)) return;
     const message = `freezing would leave ${formatSat(leftSat)} of the ${formatSat(reserveSat)} that the wallet keeps to pay fees when channels close: freeze less, or deposit more first`;
     throw new WalletError('fee_reserve', message, { reserveSat });
   }

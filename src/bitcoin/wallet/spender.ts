@@ -100,7 +100,7 @@ export class Spender {
     const selection = choice
       ? this.#allChosen(this.#chosen(choice, needsChange), script, feeratePerKw, needsChange)
       : this.#namingSendable([script], feeratePerKw, () =>
-          this.#selectAll(this.#options.utxos.confirmed(), script, feeratePerKw, keptSat),
+          this.#selectAll(this.#options.utxos.spendable(), script, feeratePerKw, keptSat),
         );
     const amountSat = sumOf(selection.utxos) - selection.feeSat - selection.changeSat;
     const { amountsSat, feeSat } = this.#reserveUtxos([script], selection, feeratePerKw);
@@ -112,7 +112,7 @@ export class Spender {
   merge(request: MergeRequest): Merge {
     this.#check([], request.feeratePerKw, request.reference);
     const { utxos, reserve } = this.#options;
-    const selection = selectMerge(utxos.confirmed(), request, reserve.neededSat(), reserve.singlesSat());
+    const selection = selectMerge(utxos.spendable(), request, reserve.neededSat(), reserve.singlesSat());
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
@@ -151,7 +151,7 @@ export class Spender {
       if (!(error instanceof WalletError)) throw error;
       const { utxos, reserve } = this.#options;
       if (error.code !== 'transaction_too_large') throw reserve.explained(error);
-      throw withSendable(error, utxos.confirmed(), scripts, feeratePerKw, reserve.neededSat());
+      throw withSendable(error, utxos.spendable(), scripts, feeratePerKw, reserve.neededSat());
     }
   }
 
@@ -192,7 +192,7 @@ export class Spender {
    * until the payment confirms.
    */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
-    const confirmed = this.#options.utxos.confirmed();
+    const confirmed = this.#options.utxos.spendable();
     const { reserve } = this.#options;
     const usual = this.#select(confirmed, outputs, feeratePerKw, isZeroConf);
     const left = without(confirmed, usual.utxos);
@@ -265,7 +265,7 @@ export class Spender {
     // lower feerate. In that case, compute the amount from the confirmed UTXOs alone.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
-      : netSat(economicalUtxos(utxos.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
+      : netSat(economicalUtxos(utxos.spendable(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
     throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), utxos.ownChange().length > 0));
   }
 

@@ -186,6 +186,8 @@ export interface WalletOptions {
    * and the peer could broadcast that transaction. By default there are no such UTXOs.
    */
   readonly contestedUtxos?: () => readonly Outpoint[];
+  /** Returns the UTXOs that only a sweep may spend: see `SweepBook.replacedInputs`. By default there are none. */
+  readonly sweepsOnly?: () => readonly Outpoint[];
   /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
   readonly awaitedChangeSat?: () => Sat;
   /**

@@ -16,8 +16,13 @@ export function without<T extends Outpoint>(utxos: readonly T[], taken: readonly
 export class UtxoSet {
   readonly #store: WalletStore;
   readonly #contestedUtxos: () => readonly Outpoint[];
+  readonly #sweepsOnly: () => readonly Outpoint[];
 
-  constructor(store: WalletStore, { contestedUtxos = () => [] }: Pick<WalletOptions, 'contestedUtxos'>) {
+  constructor(
+    store: WalletStore,
+    { contestedUtxos = () => [], sweepsOnly = () => [] }: Pick<WalletOptions, 'contestedUtxos' | 'sweepsOnly'>,
+  ) {
+    this.#sweepsOnly = sweepsOnly;
     this.#store = store;
     this.#contestedUtxos = contestedUtxos;
   }
@@ -29,6 +34,11 @@ export class UtxoSet {
   /** Returns the UTXOs that are confirmed, mature, and neither reserved nor frozen. */
   confirmed(): Utxo[] {
     return this.free().filter((utxo) => utxo.blockHeight !== undefined && !this.#isImmature(utxo));
+  }
+
+  /** Returns the confirmed UTXOs that a transaction other than a sweep may spend. */
+  spendable(): Utxo[] {
+    return without(this.confirmed(), this.#sweepsOnly());
   }
 
   /**

@@ -72,6 +72,7 @@ import {
   renderBalance,
   renderBump,
   renderEstimate,
+  renderConfirmedLoss,
   renderFrozen,
   renderMerge,
   renderTransactions,
@@ -139,6 +140,7 @@ export const coreCommands = [
       utxos: { text: renderUtxos },
       freezeutxo: { text: renderFrozen('Frozen') },
       unfreezeutxo: { text: renderFrozen('Unfrozen') },
+      confirmloss: { text: renderConfirmedLoss },
       transactions: { text: renderTransactions, options: { csv } },
       withdraw: {
         text: renderWithdrawal,

@@ -1,5 +1,6 @@
 /** Renders channels and their journals for people. */
 import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
+import { slotsText } from '../../api/slots-text.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import { entryTitle } from '../../common/entry-title.ts';
@@ -213,7 +214,7 @@ export function renderChannel(channel: Channel): string {
           limitOf(limits.remote?.maxHtlcValueInFlightMsat),
         ],
         ['min HTLC', formatMsat(limits.local.htlcMinimumMsat), msatCell(limits.remote?.htlcMinimumMsat)],
-        ['max HTLCs', limits.local.maxAcceptedHtlcs, limits.remote?.maxAcceptedHtlcs],
+        ['max HTLCs', slotsText(limits.local), limits.remote && slotsText(limits.remote)],
         ['to_self_delay (blocks)', limits.local.toSelfDelay, limits.remote?.toSelfDelay],
       ]),
     ),

@@ -60,6 +60,10 @@ export const renderFrozen =
   ({ frozenSat }: Output<'freezeutxo'>): string =>
     `${result}. The wallet now has ${formatSat(frozenSat)} in frozen UTXOs.`;
 
+export const renderConfirmedLoss = ({ lostSat, maxUnbackedSat }: Output<'confirmloss'>): string =>
+  `${lostSat === 0n ? 'There is no loss to confirm' : `Confirmed a loss of ${formatSat(lostSat)}`}. The node accepts ` +
+  `up to ${formatSat(maxUnbackedSat)} in HTLCs that its wallet could not enforce.`;
+
 export function renderUtxos({ utxos, hasSigner }: Output<'utxos'>): string {
   return table(
     ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'FROZEN', 'ADDRESS'],

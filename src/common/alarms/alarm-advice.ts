@@ -3,6 +3,9 @@ export const alarmAdvice = {
   /** The wallet has less than the fee reserve that it needs for force closes. */
   fee_reserve_low:
     'deposit funds to an address from `runnel newaddress`, preferably as several UTXOs, or unfreeze any frozen UTXOs',
+  /** HTLCs were not claimed by their deadlines. The node now rejects every HTLC that its wallet could not enforce. */
+  unbacked_stopped:
+    'deposit funds to an address from `runnel newaddress`: any deposit lets the node accept the payments that it backs, and one as large as the loss ends this alarm; or run `runnel confirmloss` to risk channel.max_unbacked_sat again',
   /** The wallet has too few confirmed UTXOs to pay the fee of a sweep or a fee bump. */
   no_fee_coins:
     'deposit funds to an address from `runnel newaddress`: once they confirm, the node builds the transaction automatically; or unfreeze any frozen UTXOs, which the node uses from the next block on',

@@ -107,6 +107,7 @@ export const configSchema = z.strictObject({
   tor: torSettings,
   connections: connectionSettings,
   relay: relaySettings,
+  refuseSpontaneous: toggle.describe('Fail keysend and AMP payments for which the node has issued no invoice'),
   legacyClose: toggle.describe(
     'Do not offer option_simple_close: cooperative closes use closing_signed, and the channel opener pays the fee',
   ),
@@ -223,7 +224,8 @@ export const configSchema = z.strictObject({
         .default(DEFAULT_PEER_SHARES.liquidityPercent)
         .describe(
           "Percentage of a channel's outbound liquidity that forwards from one peer may use while any of them is " +
-            'held (see held_seconds); 100 sets no limit',
+            'held (see held_seconds), and of the free fee reserve and channel.max_unbacked_sat that one peer may use; ' +
+            '100 sets no limit',
         ),
       heldSeconds: integer(1, 1_209_600)
         .default(DEFAULT_PEER_SHARES.heldSeconds)
@@ -299,10 +301,10 @@ export const configSchema = z.strictObject({
         .describe('Maximum total of the HTLCs that the peer has in flight, in millionths of the capacity'),
       // BOLT 2, same section: max_accepted_htlcs above 483 is refused.
       maxAcceptedHtlcs: integer(1, 483)
-        .default(483)
+        .optional()
         .describe(
           'Maximum number of HTLCs that the peer of a new channel may have in flight; a lower limit needs a smaller ' +
-            'fee reserve',
+            'fee reserve (default: from 30 to 483, depending on the funds in the wallet)',
         ),
       ...riskSettings,
       toSelfDelay: integer(6, 2_016)

@@ -1,3 +1,4 @@
+import { slotsOf } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { dependsOnPeer, isOpen } from '../../../machines/channel/lifecycle.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
@@ -35,7 +36,7 @@ function rankOf(channel: LiveChannel, policy: ChannelPolicy): Rank<string> | und
     data.isJit,
     htlcs.size > 0,
     formatOf(data),
-    data.local.maxAcceptedHtlcs,
+    slotsOf(data.local, 'output'),
     awaitsSplice(data),
     isNearExposureLimit(negotiated(data), policy, htlcs),
   ];

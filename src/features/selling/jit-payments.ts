@@ -1,5 +1,5 @@
 /** Joins held parts into payments (bLIP 52, "4. Payment"). */
-import { affordableMsat } from '../../../machines/channel/commitments/balances.ts';
+import { affordableMsat, slotKindOf, slotsOf } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { MAX_HTLC_CLTV, MIN_OUTGOING_BLOCKS } from '../../../machines/forwarding/rules.ts';
 import { feeShares, variableFeeMsat } from '../../../machines/liquidity/sale-prices.ts';
@@ -43,9 +43,11 @@ export const roomMsat = ({ data, htlcs }: LiveChannel): Msat => affordableMsat(n
 
 /** Returns each part's share of the fee, or undefined if the buyer's terms for the channel do not admit the payment. */
 export function sharesOver(channel: LiveChannel, { parts, amountMsat, feeMsat }: JitPayment): Msat[] | undefined {
-  const { maxAcceptedHtlcs, htlcMinimumMsat } = negotiated(channel.data).remote;
-  if (parts.length > maxAcceptedHtlcs || amountMsat - feeMsat > roomMsat(channel)) return undefined;
-  const amounts = amountsOf(parts);
+  const { remote } = negotiated(channel.data);
+  const [amounts, { htlcMinimumMsat }] = [amountsOf(parts), remote];
+  const numOutputs = amounts.filter((each) => slotKindOf(remote, each) === 'output').length;
+  if (parts.length > slotsOf(remote, 'any') || numOutputs > slotsOf(remote, 'output')) return undefined;
+  if (amountMsat - feeMsat > roomMsat(channel)) return undefined;
   // If a high minimum freed parts from the fee, the buyer could claim those and fail the rest.
   const shares = feeShares(amounts, feeMsat, minOf(htlcMinimumMsat, LEAST_RECEIPT_MSAT));
   return shares?.every((share, place) => (amounts[place] ?? 0n) - share >= htlcMinimumMsat) ? shares : undefined;

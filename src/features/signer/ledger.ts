@@ -169,7 +169,7 @@ export class Ledger {
   /** Returns whether the wallet could enforce all covered forwards, and these as well. */
   isBacked(more: readonly Offer[] = []): boolean {
     const reserve = this.#options.reserve();
-    return reserve.backsAll([]) || reserve.proposal(this.accepted(more), false).unbackedMsat === 0n;
+    return reserve.backsAll([]) || reserve.enforcement(this.accepted(more)).unbackedMsat === 0n;
   }
 
   upstreamExpiry(outgoing: HtlcLocation): number | undefined {

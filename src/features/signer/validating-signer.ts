@@ -139,7 +139,8 @@ export class ValidatingSigner {
       wallet: () => wallet,
       chain,
       alarms,
-      maxUnbackedSat: 0n,
+      clock,
+      maxUnbackedSat: () => 0n,
     });
     const wallet: Wallet = new Wallet({
       database,

@@ -28,6 +28,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
 import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import { StorageError } from '../../common/storage/database.ts';
+import type { HtlcSlots } from '../fees/htlc-slots.ts';
 import { ChannelFaultError, reasonOf } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelEffectHandlers, type Effects } from './channel-outbox.ts';
@@ -208,12 +209,15 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
    * Creates a channel in memory, ready for its first event. The channel is only persisted once the opening has
    * progressed far enough for the funding transaction to be broadcast.
    */
-  create(channel: Omit<NewChannel, 'channelIndex' | 'publicKeys' | 'policy' | 'localNodeId'>): LiveChannel {
+  create(
+    channel: Omit<NewChannel, 'channelIndex' | 'publicKeys' | 'policy' | 'localNodeId'>,
+    slots?: HtlcSlots,
+  ): LiveChannel {
     const { signer, policy: usual, toSelfDelays } = this.#options;
     const toSelfDelay = toSelfDelays?.get(hexOf(channel.remoteNodeId));
     // If a `to_self_delay` is configured for this peer, put that value into the channel's policy. The journal's first
     // entry records the policy, and an audit checks the channel's terms against the recorded policy.
-    const wanted = toSelfDelay === undefined ? usual : { ...usual, toSelfDelay };
+    const wanted = { ...usual, ...slots, ...(toSelfDelay !== undefined && { toSelfDelay }) };
     const { maxHtlcs, maxFeeratePerKw = Infinity } = this.#startedWith?.world.interceptor?.limits?.() ?? {};
     const policy =
       maxHtlcs === undefined

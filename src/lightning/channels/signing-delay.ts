@@ -4,7 +4,7 @@
  * `revoke_and_ack`, and both nodes would run an extra turn. We therefore delay the `commitment_signed` briefly, so that
  * it can also cover the next HTLC.
  */
-import { isFull } from '../../../machines/channel/commitments/balances.ts';
+import { freeSlots } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -96,6 +96,12 @@ function onlyAcknowledges({ data, htlcs, isUsable }: LiveChannel): boolean {
   const isNeeded = (['SENT_ADD_HTLC', 'SENT_REMOVE_HTLC', 'SENT_ADD_REVOCATION'] as const).some(
     (state) => htlcs.inState(state).length > 0,
   );
-  if (isNeeded || !isUsable || data.feeUpdates.length > 0 || isFull(negotiated(data), htlcs, 'local')) return false;
+  if (
+    isNeeded ||
+    !isUsable ||
+    data.feeUpdates.length > 0 ||
+    freeSlots(negotiated(data), htlcs, 'local', 'output') === 0
+  )
+    return false;
   return htlcs.inState('SENT_REMOVE_REVOCATION').every(({ removal }) => removal?.kind === 'fulfilled');
 }

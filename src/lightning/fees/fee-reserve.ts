@@ -1,16 +1,17 @@
-import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
+import { formatOf, type ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { FORMATS } from '../../../machines/commitment/formats.ts';
 import type { HtlcLocation, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import { DEFAULT_PEER_SHARES, type PeerShares } from '../../../machines/forwarding/peer-share.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
-import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toMsat, toSatFloor, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import {
   enforcement,
   FEERATE_MULTIPLE,
   forceCloseWeight,
-  type ChannelOutputs,
+  MIN_FEERATE_PER_KW,
+  worstCloseSat,
   type Enforcement,
-  type EnforcementTerms,
   type HeldSat,
   type HtlcAtStake,
 } from '../../bitcoin/sweep/enforcement.ts';
@@ -21,13 +22,25 @@ import { paysSingles } from '../../bitcoin/wallet/singles.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { formatSat } from '../../common/amounts.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import { ChannelRanking } from '../channels/channel-ranking.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 import { htlcKey } from '../payments/switch/htlc-key.ts';
-import { allHtlcs, channelOutputs, countOutputs, hasHtlcs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
+import { fitsAnyShare, shortage, type BackingTerms, type Candidate } from './backing.ts';
+import { htlcSlotsFor, type HtlcSlots } from './htlc-slots.ts';
+import {
+  allHtlcs,
+  countOutputs,
+  hasHtlcs,
+  hasOutput,
+  htlcsAtStake,
+  stakeIn,
+  type PeerStake,
+} from './htlcs-at-stake.ts';
 import { reserveRankOf, type ReserveGroup } from './reserve-groups.ts';
+import type { ReserveStore } from './reserve-store.ts';
 
 /**
  * The default limit on the total amount of unbacked HTLCs. An HTLC is unbacked if the wallet could not afford to
@@ -41,12 +54,8 @@ export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
  */
 const HUB_RESERVE_PER_CHANNEL_SAT: Sat = 2_500n;
 
-/**
- * The wallet's fee reserve assumes a feerate of `FEERATE_MULTIPLE` times the estimate for this confirmation target, and
- * at least 10 sat/vB.
- */
+/** The wallet's fee reserve assumes `FEERATE_MULTIPLE` times the estimate for this confirmation target. */
 const TARGET_BLOCKS = 6;
-const MIN_FEERATE_PER_KW = 2_500;
 
 /**
  * If we reject an HTLC because the wallet's fee reserve is too low, the alarm stays raised for this many blocks (about
@@ -57,13 +66,6 @@ const REFUSAL_BLOCKS = 144;
 /** An HTLC below this amount is always trimmed (BOLT 3, "Dust Limits"), so the wallet needs no fee reserve for it. */
 const MIN_OUTPUT_MSAT: Msat = 354_000n;
 
-/** A stand-in for a channel that does not exist yet. It assumes the worst case: the maximum number of HTLCs. */
-const UNKNOWN_CHANNEL: ChannelOutputs = {
-  channelIndex: -1,
-  format: 'anchors',
-  outputs: { now: 1, max: FORMATS.anchors.maxAcceptedHtlcs },
-};
-
 /**
  * The maximum number of channels that `refusesAny` checks one by one for an invoice. Each check is expensive, because
  * it recomputes the wallet's fee reserve across all channels.
@@ -72,15 +74,28 @@ const MAX_TRIED_CHANNELS = 16;
 
 type Need = Pick<Enforcement, 'neededSat' | 'singlesSat'>;
 
+/** Asks to take on one forward, or all parts of one payment to us. */
+export interface HtlcRequest extends Pick<Candidate, 'purpose'> {
+  readonly htlcs: readonly AcceptedHtlc[];
+  /** Lists the outgoing HTLCs that other forwards have requested in this turn, which their channels still lack. */
+  readonly asked: () => readonly OutgoingHtlc[];
+  readonly mayWait: boolean;
+}
+
 export interface FeeReserveOptions {
-  readonly channels: Pick<ChannelManager, 'get' | 'where' | 'watch'>;
+  readonly channels: Pick<ChannelManager, 'get' | 'where' | 'watch' | 'ofPeer'>;
   readonly accepted: () => readonly AcceptedHtlc[];
   readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat' | 'reserve' | 'ownChange'>;
   readonly chain: Pick<Chain, 'feeratePerKw'>;
+  readonly clock: Pick<Clock, 'now'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly maxUnbackedSat: Sat;
+  readonly store?: Pick<ReserveStore, 'feeratePerKw' | 'setFeerate'>;
+  readonly maxUnbackedSat: () => Sat;
   /** The reserve while no HTLC is in flight. By default, it depends on the number of channels. */
   readonly minReserveSat?: Sat | undefined;
+  readonly peerShares?: PeerShares | undefined;
+  /** The `max_accepted_htlcs` of new channels. By default, it depends on the wallet. */
+  readonly maxAcceptedHtlcs?: number | undefined;
 }
 
 /**
@@ -92,23 +107,18 @@ export interface FeeReserveOptions {
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
   readonly #groups: ChannelRanking<ReserveGroup>;
-  #feeratePerKw = MIN_FEERATE_PER_KW;
+  #feeratePerKw: number;
   #floorPerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /** Non-zero only during `withNewChannels`. */
   #newChannels = 0;
-  /**
-   * The channels that were unbacked when we last accepted an HTLC. A channel is unbacked if the wallet cannot afford
-   * its worst-case force close. These channels come last when `enforcement` allocates the wallet's funds. The set is
-   * kept only in memory, so a restart clears it.
-   */
-  #unbacked: ReadonlySet<number> | undefined;
   /** The fee reserve that the wallet would have needed to accept the most recently rejected HTLC. */
   #refusal: (Need & { blocksLeft: number }) | undefined;
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
     this.#groups = new ChannelRanking(options.channels, reserveRankOf);
+    this.#feeratePerKw = options.store?.feeratePerKw() ?? MIN_FEERATE_PER_KW;
   }
 
   get feeratePerKw(): number {
@@ -121,8 +131,9 @@ export class FeeReserve {
     this.#feeratePerKw = Math.max(this.#feeratePerKw, feeratePerKw);
   }
 
+  /** The limit on unbacked HTLCs. It is 0 after a loss: see `UnbackedLimit`. */
   get maxUnbackedSat(): Sat {
-    return this.#options.maxUnbackedSat;
+    return this.#options.maxUnbackedSat();
   }
 
   /** Returns the fee reserve: a minimum for idle channels, or the cost of enforcing the HTLCs in flight if higher. */
@@ -161,66 +172,63 @@ export class FeeReserve {
     return false;
   }
 
+  /** Lists the HTLCs that the wallet may have to enforce. The default for `accepted` is all HTLCs in flight. */
+  atStake(accepted?: readonly AcceptedHtlc[]): PeerStake[] {
+    const { channels, accepted: inFlight } = this.#options;
+    return accepted === undefined && !this.hasHtlcOutputs ? [] : htlcsAtStake(channels, accepted ?? inFlight());
+  }
+
   /** Computes the funds needed to enforce the HTLCs in `accepted`. The default is all HTLCs in flight. */
   enforcement(accepted?: readonly AcceptedHtlc[], heldSat?: HeldSat): Enforcement {
-    return this.#enforcement(this.#atStake(accepted), { last: this.#unbacked, heldSat });
+    return this.#enforcement(this.atStake(accepted), heldSat);
   }
 
   /**
-   * Computes how the wallet's funds would be allocated if the node accepted a new HTLC. `accepted` must include the new
-   * HTLC.
-   *
-   * If `countsChange` is true, the wallet's unconfirmed change counts as available. Pass true if we funded the channel
-   * and the funding transaction is still unconfirmed. That transaction's change will be available in time, because no
-   * commitment can confirm before the funding transaction.
-   */
-  proposal(accepted: readonly AcceptedHtlc[], countsChange: boolean): Enforcement {
-    return this.#enforcement(this.#atStake(accepted), { countsChange });
-  }
-
-  /**
-   * Remembers which channels are unbacked, meaning that the wallet cannot afford their worst-case force close. These
-   * channels come last when we allocate the wallet's funds.
-   *
-   * Must be called when the node accepts a non-dust HTLC. Pass the result of `proposal()`, or undefined if `backsAll()`
-   * returned true.
-   */
-  adopt(proposal: Enforcement | undefined): void {
-    this.#unbacked =
-      proposal && new Set([...proposal.shares].flatMap(([index, { isBacked }]) => (isBacked ? [] : index)));
-  }
-
-  /**
-   * Returns true if the wallet could afford to enforce all HTLCs on chain. This includes `unoffered`, the outgoing
-   * HTLCs of forwards that we are about to offer. The check is faster and more conservative than `enforcement`, because
-   * it uses per-channel totals instead of individual HTLCs.
+   * Returns true if the wallet could afford to enforce all HTLCs on chain, including the outgoing HTLCs in `unoffered`.
+   * The check is faster and more conservative than `enforcement`, because it uses per-channel totals.
    */
   backsAll(unoffered: readonly OutgoingHtlc[]): boolean {
     return this.#enforcement(allHtlcs(this.#options.channels, unoffered)).unbackedMsat === 0n;
   }
 
   /**
-   * Returns an error message if the wallet's fee reserve is too low to accept an HTLC. `before` is the allocation of
-   * the wallet's funds without the HTLC, and `after` is the allocation with the HTLC.
-   *
-   * No HTLC may raise the total of unbacked HTLCs above `maxUnbackedSat`. A forward must meet a second condition,
-   * because it puts our own funds at risk: the wallet must be able to pay for the force closes, assuming that no peer
-   * pads our commitments with tiny HTLCs.
+   * Decides whether the wallet allows us to take on these HTLCs: see `shortage`. They may wait if they would fit beside
+   * the held HTLCs alone, since the others are likely to resolve soon. A refusal raises an alarm at the next block.
    */
-  fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
-    const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
-    if (!isOverLimit && (after.coversUnpadded || !isForward)) return undefined;
-    const remedy = isOverLimit ? `, or raise channel.max_unbacked_sat to ${toSatCeil(after.unbackedMsat)}` : '';
-    const more = isForward ? ' (a forward needs a reserve in both its channels)' : '';
-    return `${this.#shortage(after)}${more}${remedy}`;
+  admit({ htlcs, purpose, asked, mayWait }: HtlcRequest): 'pass' | 'wait' | { readonly refusal: string } {
+    const { channels, accepted, clock, peerShares = DEFAULT_PEER_SHARES } = this.#options;
+    const candidate = { purpose, htlcs: htlcsAtStake(channels, htlcs) };
+    if (candidate.htlcs.length === 0) return 'pass';
+    const outgoing = htlcs.flatMap((each) => each.outgoing ?? []);
+    // No commitment can confirm before our funding transaction does, so that transaction's change comes in time.
+    const { data, isConfirmed } = channels.get(outgoing[0]?.channelIndex ?? -1) ?? {};
+    const terms = this.#terms(data?.isOpener === true && !isConfirmed);
+    if (fitsAnyShare(terms, allHtlcs(channels, [...asked(), ...outgoing]), purpose === 'forward')) return 'pass';
+    const keys = new Set(htlcs.map(({ incoming }) => htlcKey(incoming)));
+    // Listing all HTLCs together makes each channel's entry count the outputs that we are about to add.
+    const all = this.atStake([...accepted().filter(({ incoming }) => !keys.has(htlcKey(incoming))), ...htlcs]);
+    const inFlight = all.slice(0, -candidate.htlcs.length);
+    const fault = shortage(terms, inFlight, { purpose, htlcs: all.slice(inFlight.length) });
+    if (fault === undefined) return 'pass';
+    const { needed } = fault;
+    const heldByMs = clock.now() - 1_000 * peerShares.heldSeconds;
+    const held = inFlight.filter(({ acceptedAtMs = 0 }) => acceptedAtMs <= heldByMs);
+    if (mayWait && shortage(terms, held, candidate) === undefined) return 'wait';
+    if (needed === undefined)
+      return { refusal: 'the peer has used up its share of the fee reserve (jamming.liquidity_percent)' };
+    this.#refusal = { ...needed, blocksLeft: REFUSAL_BLOCKS };
+    const more = purpose === 'forward' ? ' (a forward needs a reserve in both its channels)' : '';
+    const mayRaise = needed.unbackedSat !== undefined && this.maxUnbackedSat > 0n;
+    return {
+      refusal: `${this.#shortage(needed)}${more}${mayRaise ? `, or raise channel.max_unbacked_sat to ${needed.unbackedSat}` : ''}`,
+    };
   }
 
-  /**
-   * Records that the node rejected an HTLC because the fee reserve was too low, so that an alarm is raised at the next
-   * block. Must be called for each rejection based on `fault()`.
-   */
-  refused({ neededSat, singlesSat }: Enforcement): void {
-    this.#refusal = { neededSat, singlesSat, blocksLeft: REFUSAL_BLOCKS };
+  /** Returns the limits on the HTLCs of a new channel's peer, or undefined if the owner has set them. */
+  newSlots(format: ChannelFormat, knowsOutputLimit: boolean, spentSat: Sat = 0n): HtlcSlots | undefined {
+    if (this.#options.maxAcceptedHtlcs !== undefined) return undefined;
+    const walletSat = worthForFees(this.#terms(true).utxos, MIN_FEERATE_PER_KW, maxFeeInputs([format]));
+    return htlcSlotsFor(walletSat - spentSat, format, knowsOutputLimit);
   }
 
   /** Returns how many wallet inputs a CPFP transaction may have, using the strictest limit among our channels. */
@@ -230,7 +238,7 @@ export class FeeReserve {
 
   /** Returns the total of the accepted HTLCs that we may have to enforce on chain. */
   inFlightSat(): Sat {
-    return toSatFloor(sumOf(this.#atStake().map(({ amountMsat }) => amountMsat)));
+    return toSatFloor(sumOf(this.atStake().map(({ amountMsat }) => amountMsat)));
   }
 
   /** Returns the fees for a force close of this channel, and the HTLCs that would have to be resolved on chain. */
@@ -261,18 +269,17 @@ export class FeeReserve {
    */
   receivableMsat(wantedMsat: Msat): Msat {
     if (wantedMsat < MIN_OUTPUT_MSAT) return wantedMsat;
-    const [htlcs, allowedMsat] = [this.#atStake(), toMsat(this.maxUnbackedSat)];
-    // In the worst case, reserving fees for the new HTLC leaves the wallet unable to enforce any existing HTLC. All
-    // HTLCs would then count towards `maxUnbackedSat`. `certainMsat` is the amount that we can receive even in that
-    // case.
-    const certainMsat = maxOf(allowedMsat - sumOf(htlcs.map(({ amountMsat }) => amountMsat)), 0n);
-    if (wantedMsat <= certainMsat) return wantedMsat;
-    const before = this.#enforcement(htlcs, { last: this.#unbacked });
+    const [terms, htlcs] = [this.#terms(), this.atStake()];
+    const totalMsat = sumOf(htlcs.map(({ amountMsat }) => amountMsat));
+    const shareMsat = (terms.maxUnbackedMsat * BigInt(terms.sharePercent(undefined))) / 100n;
+    if (wantedMsat + totalMsat <= shareMsat) return wantedMsat;
     const isTaken = (amountMsat: Msat): boolean =>
-      this.#withPayment(amountMsat, htlcs).some((after) => this.fault(() => before, after, false) === undefined);
-    if (isTaken(wantedMsat)) return wantedMsat;
-    const leftMsat = allowedMsat - before.unbackedMsat;
-    return certainMsat < leftMsat && leftMsat < wantedMsat && isTaken(leftMsat) ? leftMsat : certainMsat;
+      this.#payments(amountMsat, htlcs).some((each) => !shortage(terms, htlcs, { htlcs: [each], purpose: 'invoice' }));
+    const lefts = [terms.maxUnbackedMsat, shareMsat].flatMap((limitMsat) =>
+      [this.#enforcement(htlcs).unbackedMsat, totalMsat].map((usedMsat) => limitMsat - usedMsat),
+    );
+    const tried = [wantedMsat, ...lefts.filter((msat) => msat > 0n && msat < wantedMsat)];
+    return tried.toSorted((a, b) => Number(b - a)).find(isTaken) ?? 0n;
   }
 
   /**
@@ -283,47 +290,46 @@ export class FeeReserve {
   refusesAny(parts: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[], totalMsat: Msat): boolean {
     const outputs = parts.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
     if (outputs.length === 0) return false;
-    const htlcs = this.#atStake();
-    const before = this.#enforcement(htlcs, { last: this.#unbacked });
-    // A channel is idle if it has no HTLCs at stake. Idle channels need the same fee reserve if they have the same
-    // commitment format and HTLC limit. Among such channels, we check only the channel that could receive the most.
-    const [idle, busy, together] = [new Map<string, HtlcAtStake>(), [] as HtlcAtStake[], [] as HtlcAtStake[]];
+    const [terms, htlcs] = [this.#terms(), this.atStake()];
+    const stakes = outputs.map(({ channel, amountMsat }) => stakeIn(channel, amountMsat));
+    const sorted = stakes.sort((a, b) => Number(b.amountMsat - a.amountMsat));
     let leftMsat = totalMsat;
-    for (const { channel, amountMsat } of outputs.sort((a, b) => Number(b.amountMsat - a.amountMsat))) {
-      const side = channelOutputs(channel);
-      const [kind, channels] = [`${side.format} ${side.outputs?.max}`, [side]];
-      if (before.shares.has(channel.index)) busy.push({ amountMsat, channels });
-      else if (!idle.has(kind)) idle.set(kind, { amountMsat, channels });
-      if (leftMsat > 0n) together.push({ amountMsat: minOf(amountMsat, leftMsat), channels });
+    const together = sorted.flatMap((stake) => {
+      const amountMsat = minOf(stake.amountMsat, leftMsat);
       leftMsat -= amountMsat;
-    }
-    const refuses = (...more: HtlcAtStake[]): boolean =>
-      this.fault(() => before, this.#enforcement([...htlcs, ...more]), false) !== undefined;
-    // We check at most `MAX_TRIED_CHANNELS` channels, starting with the idle channels, which have no HTLCs at stake. A
-    // channel's first HTLC is the most likely to be rejected, because it adds much more to the wallet's fee reserve
-    // than later HTLCs do.
-    const alone = [...idle.values(), ...busy].slice(0, MAX_TRIED_CHANNELS);
-    return (together.length > 1 && refuses(...together)) || (refuses(...alone) && alone.some((htlc) => refuses(htlc)));
+      return amountMsat > 0n ? { ...stake, amountMsat } : [];
+    });
+    // A channel's first HTLC adds the most to the fee reserve, so we try the channels without HTLCs first. Among those
+    // that cost the same, we try only the one that could receive the most.
+    const busy = new Set(htlcs.flatMap(({ channels }) => channels.map(({ channelIndex }) => channelIndex)));
+    const isBusy = ({ channels }: PeerStake): boolean => channels.some(({ channelIndex }) => busy.has(channelIndex));
+    const idle = new Map(
+      sorted.toReversed().flatMap((each) => (isBusy(each) ? [] : [[each.costFactor, each] as const])),
+    );
+    const alone = [...idle.values(), ...sorted.filter(isBusy)].slice(0, MAX_TRIED_CHANNELS);
+    const refuses = (...added: PeerStake[]): boolean => !!shortage(terms, htlcs, { htlcs: added, purpose: 'invoice' });
+    if (together.length > 1 && refuses(...together)) return true;
+    return !fitsAnyShare(terms, [...htlcs, ...alone], false) && alone.some((each) => refuses(each));
   }
 
   /** Describes the funds that the wallet needs in order to accept an additional payment of this amount. */
   neededFor(amountMsat: Msat): string {
-    const { neededSat, singlesSat } = this.#withPayment(amountMsat).reduce((a, b) =>
-      b.neededSat < a.neededSat ? b : a,
-    );
+    const htlcs = this.atStake();
+    const { neededSat, singlesSat } = this.#payments(amountMsat, htlcs)
+      .map((each) => this.#enforcement([...htlcs, each]))
+      .reduce((a, b) => (b.neededSat < a.neededSat ? b : a));
     return `${formatSat(neededSat)} in confirmed UTXOs${singlesSat.length > 0 ? ` (${formatSat(sumOf(singlesSat))} in a single UTXO)` : ''}`;
   }
 
   /** Returns how much the wallet's fee reserve must grow if we forward the `incoming` HTLCs over a new channel. */
   newChannelSat(incoming: readonly HtlcLocation[]): Sat {
     const keys = new Set(incoming.map(htlcKey));
-    const accepted = this.#options.accepted();
-    const isOwn = (htlc: AcceptedHtlc): boolean => keys.has(htlcKey(htlc.incoming));
-    const own = this.#atStake(accepted.filter(isOwn)).map((htlc) => ({
+    const own = this.#options.accepted().filter((htlc) => keys.has(htlcKey(htlc.incoming)));
+    const forwards = this.atStake(own.map((htlc) => ({ ...htlc, isUndecided: false }))).map((htlc) => ({
       ...htlc,
-      channels: [...htlc.channels, UNKNOWN_CHANNEL],
+      channels: [...htlc.channels, ...this.#newChannelStake(0n).channels],
     }));
-    const { neededSat } = this.#enforcement([...this.#atStake(accepted.filter((htlc) => !isOwn(htlc))), ...own]);
+    const { neededSat } = this.#enforcement([...this.atStake(), ...forwards]);
     return maxOf(neededSat - this.neededSat(), 0n);
   }
 
@@ -333,7 +339,9 @@ export class FeeReserve {
     if (this.#groups.count('needsReserve') > 0 || this.neededSat() > 0n) {
       // If the backend has no estimate, keep the previous value.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
-      this.#feeratePerKw = Math.max(this.#floorPerKw, estimate * FEERATE_MULTIPLE);
+      const feeratePerKw = Math.max(this.#floorPerKw, estimate * FEERATE_MULTIPLE);
+      if (feeratePerKw !== this.#feeratePerKw) this.#options.store?.setFeerate(feeratePerKw);
+      this.#feeratePerKw = feeratePerKw;
     }
     const warning = feeReserveWarning(wallet().feeReserve());
     // Treat a shortfall in the fee reserve as a risk only if we see it at two consecutive blocks. An ordinary payment
@@ -376,39 +384,36 @@ export class FeeReserve {
       : `the wallet's UTXOs are too small to enforce the HTLC in a zero-fee channel: run \`runnel consolidate\`, or ${advice}`;
   }
 
-  #atStake(accepted?: readonly AcceptedHtlc[]): HtlcAtStake[] {
-    const { channels, accepted: inFlight } = this.#options;
-    return accepted === undefined && !this.hasHtlcOutputs ? [] : htlcsAtStake(channels, accepted ?? inFlight());
-  }
-
-  #enforcement(
-    htlcs: readonly HtlcAtStake[],
-    { countsChange, last, heldSat }: Pick<EnforcementTerms, 'last' | 'heldSat'> & { countsChange?: boolean } = {},
-  ): Enforcement {
-    const wallet = this.#options.wallet();
-    const utxos = htlcs.length === 0 ? [] : [...wallet.reserve.utxos(), ...(countsChange ? wallet.ownChange() : [])];
-    return enforcement({
-      htlcs,
-      utxos,
-      last,
-      heldSat,
+  #terms(countsChange: boolean = false): BackingTerms {
+    const { wallet, channels, peerShares = DEFAULT_PEER_SHARES } = this.#options;
+    const isOnlyPeer = (peer: NodeId): boolean =>
+      channels.ofPeer(peer).filter(({ lifecycle }) => lifecycle === 'normal').length >= this.#groups.count('normal');
+    return {
+      utxos: countsChange ? [...wallet().reserve.utxos(), ...wallet().ownChange()] : wallet().reserve.utxos(),
       feeratePerKw: this.#feeratePerKw,
       maxUnbackedMsat: toMsat(this.maxUnbackedSat),
-    });
+      sharePercent: (peer) => (peer !== undefined && isOnlyPeer(peer) ? 100 : peerShares.liquidityPercent),
+    };
   }
 
-  /**
-   * Simulates receiving an additional payment, and returns one result for each channel tried. We try the two channels
-   * in which the payment is easiest to afford:
-   * - The channel that is cheapest to force close.
-   * - The channel that already has the most at stake.
-   */
-  #withPayment(amountMsat: Msat, htlcs: readonly HtlcAtStake[] = this.#atStake()): Enforcement[] {
-    const [busiest] = this.#enforcement(htlcs).shares.keys();
-    const [cheapest] = this.#groups.of('normal');
-    const tried = [cheapest === undefined ? UNKNOWN_CHANNEL : channelOutputs(cheapest)];
-    const busy = this.#options.channels.get(busiest ?? -1);
-    if (busy?.lifecycle === 'normal') tried.push(channelOutputs(busy));
-    return tried.map((channel) => this.#enforcement([...htlcs, { amountMsat, channels: [channel] }]));
+  #enforcement(htlcs: readonly HtlcAtStake[], heldSat?: HeldSat): Enforcement {
+    const terms = htlcs.length > 0 ? this.#terms() : { utxos: [], feeratePerKw: 0, maxUnbackedMsat: 0n };
+    return enforcement({ ...terms, htlcs, heldSat });
+  }
+
+  /** Describes a payment in the two channels that afford it most easily: the cheapest, and the one with most at stake. */
+  #payments(amountMsat: Msat, htlcs: readonly HtlcAtStake[]): PeerStake[] {
+    const [busiest = -1] = this.#enforcement(htlcs).shares.keys();
+    const [[cheapest], busy] = [this.#groups.of('normal'), this.#options.channels.get(busiest)];
+    const first = cheapest === undefined ? this.#newChannelStake(amountMsat) : stakeIn(cheapest, amountMsat);
+    return busy?.lifecycle === 'normal' ? [first, stakeIn(busy, amountMsat)] : [first];
+  }
+
+  /** Describes a payment over a channel that does not exist yet. Its peer may lack `option_htlc_output_limit`. */
+  #newChannelStake(amountMsat: Msat): PeerStake {
+    const { maxAcceptedHtlcs: max = FORMATS.anchors.maxAcceptedHtlcs } =
+      this.newSlots('anchors', false) ?? this.#options;
+    const channels = [{ channelIndex: -1, format: 'anchors', outputs: { now: 1, max } } as const];
+    return { amountMsat, channels, costFactor: worstCloseSat('anchors', max, MIN_FEERATE_PER_KW), peer: undefined };
   }
 }

@@ -1,16 +1,31 @@
 /** Converts the node's channels and HTLCs into the input of `enforcement`. */
-import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
+import { htlcSums, slotsOf } from '../../../machines/channel/commitments/balances.ts';
 import { takesUpdates } from '../../../machines/channel/lifecycle.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import type { OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
+import { GIVE_UP_BLOCKS } from '../../../machines/forwarding/rules.ts';
 import { htlcKey } from '../../../machines/htlc/htlc-table.ts';
-import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
-import type { ChannelOutputs, HtlcAtStake } from '../../bitcoin/sweep/enforcement.ts';
+import { maxOf, minOf, toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import {
+  MIN_FEERATE_PER_KW,
+  worstCloseSat,
+  type ChannelOutputs,
+  type HtlcAtStake,
+} from '../../bitcoin/sweep/enforcement.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 
 type Direction = 'offered' | 'received';
+
+export interface PeerStake extends HtlcAtStake, Pick<AcceptedHtlc, 'acceptedAtMs'> {
+  /** The peer that offered the incoming HTLC. Undefined for a channel that does not exist yet. */
+  readonly peer: NodeId | undefined;
+  /** Names the incoming HTLC. */
+  readonly key?: string;
+  /** If the HTLC is still at stake after the block at this height, we can no longer prevent its loss. */
+  readonly deadline?: number | undefined;
+}
 
 export const hasHtlcs = ({ htlcs }: LiveChannel): boolean => htlcs.size > 0;
 
@@ -46,18 +61,29 @@ export function channelOutputs(channel: LiveChannel, numAdded: number = 0): Chan
   const { offered, received } = countOutputs(channel);
   // Use the channel's fixed limits to compute how many HTLCs the peer can add
   // (BOLT 2, "Adding an HTLC: update_add_htlc"). The peer's balance is not a safe bound, because the balance can grow.
-  const { maxAcceptedHtlcs, maxHtlcValueInFlightMsat, htlcMinimumMsat, dustLimitSatoshis } = data.local;
+  const { maxHtlcValueInFlightMsat, htlcMinimumMsat, dustLimitSatoshis } = data.local;
   const byValue = maxHtlcValueInFlightMsat / maxOf(htlcMinimumMsat, toMsat(dustLimitSatoshis));
-  const slots = takesUpdates(lifecycle) ? Number(minOf(BigInt(maxAcceptedHtlcs), byValue)) : 0;
+  const slots = takesUpdates(lifecycle) ? Number(minOf(BigInt(slotsOf(data.local, 'output')), byValue)) : 0;
   const own = offered + numAdded;
   return { channelIndex, format, outputs: { now: own + received, max: own + Math.max(slots, received) } };
 }
+
+const costFactorOf = ({ data }: LiveChannel): Sat =>
+  worstCloseSat(formatOf(data), slotsOf(data.local, 'output'), MIN_FEERATE_PER_KW);
+
+/** Describes an HTLC that may arrive over this channel. */
+export const stakeIn = (channel: LiveChannel, amountMsat: Msat): PeerStake => ({
+  amountMsat,
+  channels: [channelOutputs(channel)],
+  costFactor: costFactorOf(channel),
+  peer: channel.nodeId,
+});
 
 /**
  * Lists the accepted HTLCs that the wallet may have to enforce. Our own payments are left out, since we lose nothing if
  * they resolve late.
  */
-export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: readonly AcceptedHtlc[]): HtlcAtStake[] {
+export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: readonly AcceptedHtlc[]): PeerStake[] {
   const unoffered = unofferedByChannel(
     channels,
     accepted.flatMap(({ outgoing }) => outgoing ?? []),
@@ -73,12 +99,23 @@ export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: re
     known.set(channel, side);
     return side.unclaimed?.has(htlcKey(direction, htlc.id ?? -1n)) === false ? [] : [side.outputs];
   }
-  return accepted
-    .map(({ incoming, outgoing, valueMsat }) => ({
-      amountMsat: valueMsat,
-      channels: [...sideOf('received', incoming), ...sideOf('offered', outgoing)],
-    }))
-    .filter((htlc) => htlc.channels.length > 0);
+  return accepted.flatMap(({ incoming, outgoing, valueMsat: amountMsat, isUndecided, acceptedAtMs }) => {
+    const [from, onward] = [channels.get(incoming.channelIndex), sideOf('offered', outgoing)];
+    const sides = [...sideOf('received', incoming), ...onward];
+    if (sides.length === 0 || isUndecided === true) return [];
+    // In the next block, the node gives up on a forward whose outgoing HTLC is unresolved.
+    const deadline = (incoming.cltvExpiry ?? Infinity) - (onward.length > 0 ? GIVE_UP_BLOCKS + 1 : 0);
+    const [peer, key] = [from?.nodeId, `${incoming.channelIndex}/${incoming.id}`];
+    return {
+      amountMsat,
+      channels: sides,
+      costFactor: from ? costFactorOf(from) : 1n,
+      peer,
+      key,
+      deadline,
+      acceptedAtMs,
+    };
+  });
 }
 
 /**

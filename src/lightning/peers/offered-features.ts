@@ -44,9 +44,9 @@ const withLargeChannels = (features: Uint8Array, { maxFundingSatoshis }: Channel
     ? features
     : combineFeatures(features, encodeFeatures({ option_support_large_channel: 'optional' }));
 
-export const initFeatures = encodeFeatures(spoken);
+export const initFeatures = encodeFeatures({ ...spoken, option_htlc_output_limit: 'optional' });
 
-/** The features in `node_announcement`: those of `init`, and keysend (bLIP 3). */
+/** The features in `node_announcement`: the standard ones of `init`, and keysend (bLIP 3). */
 export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 
 /** Adds and removes the features that depend on the owner's settings and on the chain backend. */
@@ -54,12 +54,19 @@ export function asChosen(
   features: Uint8Array,
   options: Pick<
     LightningOptions,
-    'channelPolicy' | 'legacyClose' | 'isProvider' | 'dualFunding' | 'opensZeroFee' | 'refusesZeroFee'
+    | 'channelPolicy'
+    | 'legacyClose'
+    | 'refusesSpontaneous'
+    | 'isProvider'
+    | 'dualFunding'
+    | 'opensZeroFee'
+    | 'refusesZeroFee'
   > &
     RelayOptions & { readonly signer?: Pick<Signer, 'isRemote'> },
 ): Uint8Array {
   const off = [
     ...(options.legacyClose === true ? [FEATURES.option_simple_close] : []),
+    ...(options.refusesSpontaneous === true ? [FEATURES.keysend] : []),
     ...(options.signer?.isRemote ? [FEATURES.option_splice, FEATURES.option_quiesce, FEATURES.option_zeroconf] : []),
   ];
   const isOff = (bit: number): boolean => off.some((feature) => bit === feature.bit + 1);

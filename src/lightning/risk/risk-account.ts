@@ -23,10 +23,9 @@ import {
   exposureFault,
   exposureMsat,
 } from '../channels/splicing/splice-exposure.ts';
-import type { FeeReserve } from '../fees/fee-reserve.ts';
-import { hasOutput } from '../fees/htlcs-at-stake.ts';
+import type { FeeReserve, HtlcRequest } from '../fees/fee-reserve.ts';
 import type { LightningOptions } from '../options.ts';
-import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
+import type { AcceptedHtlc, HtlcUse } from '../payments/switch/accepted-htlcs.ts';
 import type { Slots } from '../slots.ts';
 import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
 import {
@@ -50,22 +49,9 @@ const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of t
  */
 type Asked = () => readonly OutgoingHtlc[];
 
-interface Request {
-  readonly isForward: boolean;
-  readonly asked: Asked;
-  /**
-   * The value of outgoing HTLCs that we are about to offer, excluding HTLCs that are exempt from the risk limits. The
-   * channels' running totals do not include this amount yet.
-   */
-  readonly unlistedMsat: Msat;
-}
-
 export interface RiskParts {
   readonly channels: Channels;
-  readonly reserve: Pick<
-    FeeReserve,
-    'adopt' | 'backsAll' | 'enforcement' | 'proposal' | 'fault' | 'refused' | 'hasHtlcOutputs' | 'maxUnbackedSat'
-  >;
+  readonly reserve: Pick<FeeReserve, 'admit' | 'backsAll' | 'enforcement' | 'hasHtlcOutputs' | 'maxUnbackedSat'>;
   readonly canRelay?: Conditions['canRelay'];
   readonly isUnverified?: Conditions['isUnverified'];
   readonly blockHeight: () => number;
@@ -95,6 +81,19 @@ export interface RiskReport extends LimitedSum {
    * peer could steal its value. The node-wide total includes that HTLC only once.
    */
   readonly peers: ReadonlyMap<NodeId, LimitedSum>;
+}
+
+/** The parts of an MPP set are at stake only once the set is complete, so we then ask about all of them together. */
+function requestFor(
+  { index }: LiveChannel,
+  { id, amountMsat }: HtlcDetails,
+  use: HtlcUse,
+  asked: Asked,
+  mayWait: boolean,
+): HtlcRequest {
+  const parts = use.isUndecided === true ? [] : [...(use.earlierParts ?? []), { channelIndex: index, id, amountMsat }];
+  const htlcs = parts.map((incoming) => ({ incoming, valueMsat: incoming.amountMsat }));
+  return { htlcs, purpose: use.purpose, asked, mayWait };
 }
 
 /**
@@ -138,7 +137,7 @@ export class RiskAccount {
   }
 
   /** Returns whether a received HTLC may be accepted for an invoice or a forward. */
-  mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean, asked: Asked = () => []): boolean {
+  mayAccept(channel: LiveChannel, htlc: HtlcDetails, use: HtlcUse, asked: Asked = () => []): boolean {
     const { reserve } = this.#parts;
     const { id, amountMsat } = htlc;
     if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
@@ -154,20 +153,17 @@ export class RiskAccount {
         mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
       if (!fits) return this.#refuse(amountMsat, OVER_BUDGET);
     }
+    // A forward that has to wait does so once its outgoing channel is known.
+    const answer = reserve.admit(requestFor(channel, htlc, use, asked, use.purpose === 'forward'));
+    if (typeof answer === 'object') return this.#refuse(amountMsat, answer.refusal);
     const incoming = { channelIndex: channel.index, id, amountMsat };
-    return this.#admits(channel, { incoming, valueMsat: amountMsat }, { isForward, asked, unlistedMsat: 0n });
+    const isUndecided = use.isUndecided === true || answer === 'wait';
+    return this.#isWithinLimits(channel, { incoming, valueMsat: amountMsat, isUndecided }, 0n);
   }
 
-  /**
-   * Returns true if our on-chain fee reserve is enough for this HTLC alone, but not for all HTLCs in flight together.
-   */
-  isCrowdedOut(channel: LiveChannel, { id, amountMsat }: HtlcDetails): boolean {
-    const { accepted, reserve } = this.#parts;
-    if (!hasOutput(channel, amountMsat) || reserve.backsAll([])) return false;
-    const htlc = { incoming: { channelIndex: channel.index, id, amountMsat }, valueMsat: amountMsat };
-    const fitsBeside = (others: readonly AcceptedHtlc[]): boolean =>
-      reserve.fault(() => reserve.enforcement(others), reserve.proposal([...others, htlc], false), false) === undefined;
-    return !fitsBeside(accepted()) && fitsBeside([]);
+  /** Returns true if our on-chain fee reserve has no room for this HTLC now, but is likely to have room soon. */
+  isCrowdedOut(channel: LiveChannel, htlc: HtlcDetails, use: HtlcUse, asked: Asked = () => []): boolean {
+    return this.#parts.reserve.admit(requestFor(channel, htlc, use, asked, true)) === 'wait';
   }
 
   /** Returns the largest non-dust HTLC that the risk limits currently allow us to accept over a channel. */
@@ -189,14 +185,23 @@ export class RiskAccount {
     return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
   }
 
-  /** Returns whether the risk limits allow us to forward an HTLC over this outgoing channel. */
-  mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: Asked): boolean {
+  /**
+   * Returns whether the risk limits allow us to forward an HTLC over this outgoing channel. With `mayWait`, the answer
+   * is `wait` if only the fee reserve lacks room, and is likely to have room soon.
+   */
+  mayForward(
+    channel: LiveChannel,
+    { incoming, outgoing }: CircuitData,
+    asked: Asked,
+    mayWait = false,
+  ): boolean | 'wait' {
     const { amountMsat } = outgoing;
     if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
     const leaving = { ...outgoing, channelIndex: channel.index };
     const htlc = { incoming, valueMsat: amountMsat, outgoing: leaving };
-    if (this.#isOrdinary(channel, amountMsat))
-      return this.#admits(channel, htlc, { isForward: true, asked, unlistedMsat: 0n });
+    const answer = this.#parts.reserve.admit({ htlcs: [htlc], purpose: 'forward', asked, mayWait });
+    if (answer !== 'pass') return answer === 'wait' ? answer : this.#refuse(amountMsat, answer.refusal);
+    if (this.#isOrdinary(channel, amountMsat)) return this.#isWithinLimits(channel, htlc, 0n);
     const added = [leaving, ...asked()].filter((each) => {
       const other = this.#parts.channels.get(each.channelIndex ?? -1);
       return other === undefined || !this.#isOrdinary(other, each.amountMsat);
@@ -211,8 +216,7 @@ export class RiskAccount {
       if (!this.#parts.mayCarryDust(channel, ({ index }) => addedDust.get(index) ?? 0n, addedDust.keys()))
         return this.#refuse(amountMsat, OVER_BUDGET);
     }
-    const unlistedMsat = sumOf(added.map((each) => each.amountMsat));
-    return this.#admits(channel, htlc, { isForward: true, asked, unlistedMsat });
+    return this.#isWithinLimits(channel, htlc, sumOf(added.map((each) => each.amountMsat)));
   }
 
   /**
@@ -265,39 +269,23 @@ export class RiskAccount {
   }
 
   /**
-   * Checks an HTLC against the fee reserve, the per-peer risk limit and the node-wide risk limit. For speed, each check
-   * starts with an upper bound computed from the channels' running totals. We examine individual HTLCs only if that
-   * bound exceeds the limit.
+   * Checks an HTLC against the per-peer and node-wide risk limits. We examine individual HTLCs only if an upper bound
+   * from the channels' totals exceeds a limit. `unlistedMsat` is what those totals lack: the outgoing HTLCs that we are
+   * about to offer, except for ordinary ones.
    */
-  #admits(channel: LiveChannel, htlc: AcceptedHtlc, { isForward, asked, unlistedMsat }: Request): boolean {
+  #isWithinLimits(channel: LiveChannel, htlc: AcceptedHtlc, unlistedMsat: Msat): boolean {
     const { accepted, reserve } = this.#parts;
     const { incoming, outgoing } = htlc;
     const { amountMsat } = outgoing ?? incoming;
-    const others = once(() =>
-      accepted().filter(
-        (each) => each.incoming.id !== incoming.id || each.incoming.channelIndex !== incoming.channelIndex,
-      ),
+    if (this.#isOrdinary(channel, amountMsat) && reserve.backsAll(outgoing ? [outgoing] : [])) return true;
+    if (this.#isFarFromLimits(channel.nodeId, unlistedMsat)) return true;
+    const others = accepted().filter(
+      (each) => each.incoming.id !== incoming.id || each.incoming.channelIndex !== incoming.channelIndex,
     );
-    const countsChange = outgoing !== undefined && channel.data.isOpener && !channel.isConfirmed;
-    const before = once(() => reserve.enforcement(others()));
-    const after = once(() => reserve.proposal([...others(), htlc], countsChange));
-    const needsWallet = hasOutput(channel, amountMsat);
-    const proposal = needsWallet && !reserve.backsAll(asked().concat(outgoing ?? [])) ? after() : undefined;
-    const isUncounted = this.#isOrdinary(channel, amountMsat) && (proposal?.unbackedMsat ?? 0n) === 0n;
-    const excess = (): string | undefined =>
-      isUncounted || this.#isFarFromLimits(channel.nodeId, unlistedMsat)
-        ? undefined
-        : this.#excess(
-            channel.nodeId,
-            this.#stakes(this.#conditions(before), others()),
-            this.#stakes(this.#conditions(needsWallet ? after : before), [...others(), htlc]),
-          );
-    const shortage = proposal && reserve.fault(before, proposal, isForward);
-    if (proposal !== undefined && shortage !== undefined) reserve.refused(proposal);
-    const fault = shortage ?? excess();
-    if (fault !== undefined) return this.#refuse(amountMsat, fault);
-    if (needsWallet) reserve.adopt(proposal);
-    return true;
+    const stakesOf = (all: AcceptedHtlc[]): Stake[] =>
+      this.#stakes(this.#conditions(once(() => reserve.enforcement(all))), all);
+    const fault = this.#excess(channel.nodeId, stakesOf(others), stakesOf([...others, htlc]));
+    return fault === undefined || this.#refuse(amountMsat, fault);
   }
 
   #isFarFromLimits(peer: NodeId, unlistedMsat: Msat): boolean {

@@ -49,8 +49,9 @@ function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions: Condi
   const threats: Threat[] = [];
   for (const htlc of outgoing === undefined ? [incoming] : [incoming, outgoing]) {
     const channel = channels.get(htlc.channelIndex ?? -1);
-    if (channel !== undefined)
-      threats.push(threatIn(channel, partOfHtlc(channel.data, htlc.amountMsat, conditions), conditions));
+    if (channel === undefined) continue;
+    const part = partOfHtlc(channel.data, htlc.amountMsat, conditions);
+    threats.push(threatIn(channel, part === 'unbacked' && accepted.isUndecided ? 'htlcs' : part, conditions));
   }
   return { amountMsat: valueMsat, threats };
 }

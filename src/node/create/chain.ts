@@ -25,6 +25,8 @@ import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve, type FeeReserveOptions } from '../../lightning/fees/fee-reserve.ts';
 import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
+import { ReserveStore } from '../../lightning/fees/reserve-store.ts';
+import { UnbackedLimit } from '../../lightning/fees/unbacked-limit.ts';
 import { overriding } from '../gate/overriding.ts';
 
 /**
@@ -48,15 +50,23 @@ export function createChain(
       events.publish(alarmEvent(alarm, isRaised, channel, clock.now()));
     },
   });
-  const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, minReserveSat } = options;
-  const reserve = new FeeReserve({
-    channels,
-    accepted,
-    wallet: () => wallet,
-    chain,
-    alarms,
+  const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, minReserveSat, peerShares, channelPolicy } = options;
+  const common = { channels, alarms, store: new ReserveStore(database), wallet: () => wallet };
+  const unbackedLimit: UnbackedLimit = new UnbackedLimit({
+    ...common,
     maxUnbackedSat,
+    atStake: () => reserve.atStake(),
+    height: () => feed.height,
+  });
+  const reserve: FeeReserve = new FeeReserve({
+    ...common,
+    accepted,
+    chain,
+    clock,
+    maxUnbackedSat: () => unbackedLimit.sat,
     minReserveSat,
+    peerShares,
+    maxAcceptedHtlcs: options.fitsHtlcsToWallet === true ? undefined : channelPolicy.maxAcceptedHtlcs,
   });
   const wallet: Wallet = new Wallet({
     database,
@@ -68,6 +78,7 @@ export function createChain(
     maxFeeInputs: () => reserve.maxFeeInputs(),
     zeroConfFundingTxids: () => zeroConfFundingTxids(channels),
     contestedUtxos: () => contestedUtxos(channels),
+    sweepsOnly: () => sweeper.replacedInputs(),
     awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => channels.where(awaitsClosingTransaction).flatMap(({ waitingClose }) => waitingClose ?? []),
@@ -83,7 +94,7 @@ export function createChain(
     watchedScripts: watchedScripts({ wallet, channels, streams, slots }),
   });
   const lacksCarveOut = (): boolean => chainName !== 'regtest' || options.hasClusterMempool?.() === true;
-  const sweeper = new Sweeper({
+  const sweeper: Sweeper = new Sweeper({
     database,
     chain,
     wallet,
@@ -95,13 +106,14 @@ export function createChain(
   });
   const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
     dispatcher.submit({ to: 'channel', channelIndex, event });
-  const { irrevocableDepth } = options.channelPolicy;
+  const { irrevocableDepth } = channelPolicy;
   return {
     startChain,
     alarms,
     chainAlarms: new ChainAlarms(alarms),
     wallet,
     reserve,
+    unbackedLimit,
     closingScript: new SpareScript(wallet),
     feed,
     follower,

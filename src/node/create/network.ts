@@ -1,8 +1,9 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
+import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
-import type { NodeId } from '../../../protocols/units.ts';
+import type { NodeId, Sat } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import type {
   ChainParts,
@@ -137,6 +138,11 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     chainHash,
     featuresWith: (nodeId: NodeId) => peers.channelFeatures(nodeId),
     refuseChannels: earlier.refuseChannels,
+    slotsFor(nodeId: NodeId, format: ChannelFormat, spentSat: Sat) {
+      // A validating signer computes its own reserve from `max_accepted_htlcs`.
+      const knowsLimit = !options.signer.isRemote && hasFeature(peers.features(nodeId), 'option_htlc_output_limit');
+      return earlier.reserve.newSlots(format, knowsLimit, spentSat);
+    },
     newScript: () => closingScript.current(),
     newAlias: () => newAlias(channels, randomBytes),
     blockHeight: () => feed.height,

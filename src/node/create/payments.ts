@@ -82,6 +82,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
     chainHash: options.chainHash,
     router,
     isGraphLoading: () => gossip.progress.isLoading,
+    refusesSpontaneous: options.refusesSpontaneous,
     peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
     awaitsPeer: (channelIndex) => waking.isAwaitedAtStart(channelIndex),
     directory: channelDirectory({

@@ -38,6 +38,12 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
       'The wallet has less in confirmed UTXOs than it needs for the fees of force closes, or the node has rejected an HTLC for that reason in the last 24 hours. The node accepts at most `channel.max_unbacked_sat` in HTLCs that it could not enforce.',
     see: feeReserve,
   },
+  unbacked_stopped: {
+    topic: 'Fees and transactions',
+    meaning:
+      'HTLCs of 10,000 sat or more in total were not claimed by their deadlines, so a peer can take them or has done so. The node now accepts only HTLCs that its wallet can enforce, also after a restart.',
+    see: feeReserve,
+  },
   signer_unreachable: {
     topic: 'The validating signer',
     meaning:

@@ -255,7 +255,8 @@ export class FakeNode {
       },
       isPaused: () => false,
       mayForward: () => true,
-      slots: () => 483,
+      slotKind: () => 'any',
+      slots: () => ({ total: 483, free: 483 }),
       freeMsat: () => 1_000_000_000n,
       inboundCandidates: (fits) =>
         [...this.channels.ends.values()].map(ownChannel).filter((each) => !each.isDisabled && fits(each)),

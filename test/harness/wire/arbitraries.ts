@@ -65,7 +65,7 @@ const limits = {
   toSelfDelay: u16,
   maxAcceptedHtlcs: u16,
 };
-const openingRecords = { upfrontShutdownScript: data, channelType: data };
+const openingRecords = { upfrontShutdownScript: data, channelType: data, maxHtlcOutputs: u16 };
 const attributionData = object({
   htlcHoldTimes: fc.array(u32, { minLength: 20, maxLength: 20 }),
   truncatedHmacs: bytes(840),

@@ -127,6 +127,7 @@ const limitsOf = (side: SideParameters) => ({
   maxHtlcValueInFlightMsat: side.maxHtlcValueInFlightMsat,
   htlcMinimumMsat: side.htlcMinimumMsat,
   maxAcceptedHtlcs: side.maxAcceptedHtlcs,
+  ...(side.maxHtlcOutputs !== undefined && { maxHtlcOutputs: side.maxHtlcOutputs }),
   toSelfDelay: side.toSelfDelay,
 });
 

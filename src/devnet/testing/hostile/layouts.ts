@@ -1,7 +1,9 @@
 /** Opens the victim's channels once in a process, and keeps the result as an image from which lives begin. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
+import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
+import { MIN_HTLC_OUTPUTS } from '../../../lightning/fees/htlc-slots.ts';
 import { optionsOf } from '../in-process/node-options.ts';
 import type { ChainImage } from '../simulated/chain.ts';
 import { Mesh } from '../simulated/mesh.ts';
@@ -27,6 +29,8 @@ export interface Layout {
   readonly zeroFee?: readonly NeighbourName[] | undefined;
   /** Neighbours that open a channel give the victim none of it, so their first commitment has no output of the victim. */
   readonly isUnpushed?: boolean | undefined;
+  /** The victim accepts the fewest HTLC outputs, as a small wallet does. Otherwise it accepts all that the format allows. */
+  readonly hasFewSlots?: boolean | undefined;
 }
 
 export interface ChannelLayout {
@@ -53,12 +57,14 @@ export const channelsOf = (layout: number): ChannelLayout[] =>
     isOpener: ((layout >> index) & 1) === 1,
   }));
 
-/** Gives a node the settings of a daemon whose owner has set nothing but the type of its channels. */
-function withDefaults(node: MeshNode, zeroFee: readonly string[]): MeshNode {
+/** Gives a node the settings of a daemon whose owner has set nothing but the type and the slots of its channels. */
+function withDefaults(node: MeshNode, zeroFee: readonly string[], hasFewSlots: boolean): MeshNode {
   // The victim asks for the type if any neighbour takes it, and only those that are named can.
   const takesZeroFee = node.name === VICTIM ? zeroFee.length > 0 : zeroFee.includes(node.name);
   node.options = {
-    ...optionsOf({ name: node.name }),
+    ...optionsOf({ name: node.name, channel: { maxAcceptedHtlcs: defaultPolicy.maxAcceptedHtlcs } }),
+    ...(hasFewSlots &&
+      node.name === VICTIM && { channelPolicy: { ...defaultPolicy, maxHtlcOutputs: MIN_HTLC_OUTPUTS } }),
     ...(zeroFee.length > 0 && { opensZeroFee: takesZeroFee, relaysZeroFee: () => takesZeroFee }),
   };
   return node;
@@ -66,19 +72,24 @@ function withDefaults(node: MeshNode, zeroFee: readonly string[]): MeshNode {
 
 const openings = new Map<string, Promise<Opening>>();
 
-export function openingOf({ layout, zeroFee = [], isUnpushed = false }: Layout): Promise<Opening> {
-  const key = [layout, isUnpushed, ...zeroFee].join();
-  const opening = openings.get(key) ?? open(layout, zeroFee, isUnpushed);
+export function openingOf({ layout, zeroFee = [], isUnpushed = false, hasFewSlots = false }: Layout): Promise<Opening> {
+  const key = [layout, isUnpushed, hasFewSlots, ...zeroFee].join();
+  const opening = openings.get(key) ?? open(layout, zeroFee, isUnpushed, hasFewSlots);
   openings.set(key, opening);
   return opening;
 }
 
-async function open(layout: number, zeroFee: readonly string[], isUnpushed: boolean): Promise<Opening> {
+async function open(
+  layout: number,
+  zeroFee: readonly string[],
+  isUnpushed: boolean,
+  hasFewSlots: boolean,
+): Promise<Opening> {
   const nodes = [VICTIM, ...NEIGHBOURS];
   const mesh = new Mesh({ seed: `layout ${layout}`, nodes, chainBackend: 'bitcoind', hasBlockNotices: true });
   try {
     const victim = mesh.named(VICTIM);
-    for (const node of mesh.nodes) withDefaults(node, zeroFee).start();
+    for (const node of mesh.nodes) withDefaults(node, zeroFee, hasFewSlots).start();
     await mesh.until('all are up', () => mesh.nodes.every(({ isReady }) => isReady));
     const coinsOf = ({ node }: MeshNode) =>
       Array.from({ length: MAX_COINS }, () => ({ script: node.wallet.newAddress().script, amountSat: 5_000_000n }));

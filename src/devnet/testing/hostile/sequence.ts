@@ -34,7 +34,7 @@ const OPENED_BY: Partial<Record<Feature, Kind>> = {
 const [FULFILMENT_BLOCKS, EXPIRY_DELTA] = [18, 80];
 
 const names = z.array(oneOf(...NEIGHBOURS)).max(NEIGHBOURS.length);
-const coinSat = whole(2_000, 12_000_000, 10_000, 30_000, 89_470, 100_000, 215_060, 430_550, 12_000_000);
+const coinSat = whole(2_000, 12_000_000, 10_000, 30_000, 60_000, 89_470, 100_000, 215_060, 430_550, 12_000_000);
 const smallUtxos = z.strictObject({ count: whole(3, 400, 12, 140, 400, 400), sat: whole(294, 20_000, 680, 1_000) });
 
 const circumstances = z.strictObject({
@@ -48,6 +48,7 @@ const circumstances = z.strictObject({
   ),
   /** The victim has no balance in the channels that its neighbours have opened. */
   isUnpushed: flag(30),
+  hasFewSlots: flag(40),
   /** One party owns all of these. */
   dishonest: drawnBy(names.readonly(), ({ random }) =>
     random.shuffled(NEIGHBOURS).slice(0, random.pick([0, 1, 1, 2, 2, 2, 3, 3, 3, 3])),

@@ -178,6 +178,7 @@ export class MeshNode extends MeshProgram<Node> {
       signatures,
       events: new EventHub((error) => problem(`${name}: a listener threw ${String(error)}`)),
       channelPolicy: { ...MESH_POLICY, ...this.#world.policyOf(name) },
+      fitsHtlcsToWallet: this.#world.policyOf(name).maxAcceptedHtlcs === undefined,
       zeroConfPeers: this.zeroConfPeers,
       legacyClose: this.legacyClose,
       opensZeroFee: this.opensZeroFee,

@@ -1,7 +1,7 @@
 import { equals, fromString } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { asOpenChannel } from '../../../../machines/channel/dual-funding/messages.ts';
-import { hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
+import { formatOf, hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
 import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
@@ -14,6 +14,7 @@ import type { Turn } from '../../../common/runtime/turn.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
+import type { ChannelOpenerOptions } from './channel-opener.ts';
 import { acceptedTerms, typeRefusal } from './opening-terms.ts';
 
 export interface ChannelAccepterOptions {
@@ -29,6 +30,7 @@ export interface ChannelAccepterOptions {
   readonly newScript: () => Uint8Array;
   /** Returns why the node's validating signer has no keys for this many new channels, if there is a reason. */
   readonly refuseChannels?: (count: number, feeratePerKw?: number) => string | undefined;
+  readonly slotsFor?: ChannelOpenerOptions['slotsFor'];
   readonly newAlias: () => bigint;
   readonly maxUnfunded?: Readonly<typeof MAX_UNFUNDED> | undefined;
   /** The peers from which we accept zero-conf channels. */
@@ -102,7 +104,7 @@ export class ChannelAccepter {
       turn.afterCommit(() => send(nodeId, [error]));
       return;
     }
-    const { index: channelIndex } = channels.create({
+    const terms = {
       isOpener: false,
       isDualFunded,
       openedAtHeight: blockHeight(),
@@ -120,7 +122,8 @@ export class ChannelAccepter {
       // our estimate.
       openingFeeratePerKw: message.feeratePerKw || this.#options.feeEstimate(),
       shutdownScript: newScript(),
-    });
+    } satisfies Parameters<ChannelManager['create']>[0];
+    const { index: channelIndex } = channels.create(terms, this.#options.slotsFor?.(nodeId, formatOf(terms), 0n));
     const cancelTimer = clock.setTimer(OPENING_TIMEOUT_MS, () => {
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'openingTimedOut' } });
     });

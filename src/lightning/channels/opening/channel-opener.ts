@@ -3,17 +3,19 @@ import { batchMachine } from '../../../../machines/batch/batch.machine.ts';
 import { newBatch, type BatchEffect, type BatchEvent, type FundRequest } from '../../../../machines/batch/batch.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
 import { hasCommitments } from '../../../../machines/channel/lifecycle.ts';
+import type { ChannelFormat } from '../../../../machines/channel/opening/channel-type.ts';
 import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { highestProposal, withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
-import type { Msat, NodeId, Sat } from '../../../../protocols/units.ts';
+import { sumOf, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 import type { UtxoChoice } from '../../../bitcoin/wallet/types.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
+import type { HtlcSlots } from '../../fees/htlc-slots.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import { failureWords } from '../entry-words.ts';
@@ -76,6 +78,8 @@ export interface ChannelOpenerOptions {
   readonly newScript: () => Uint8Array;
   /** See `ChannelAccepterOptions.refuseChannels`. */
   readonly refuseChannels?: (count: number) => string | undefined;
+  /** Returns the limits on the peer's HTLCs, unless the policy sets them. Our wallet is about to spend `spentSat`. */
+  readonly slotsFor?: (nodeId: NodeId, format: ChannelFormat, spentSat: Sat) => HtlcSlots | undefined;
   readonly newAlias: () => bigint;
   readonly blockHeight: () => number;
   /** Returns our feerate estimate in sat/kw. The limits on commitment feerates are based on this estimate. */
@@ -176,7 +180,8 @@ export class ChannelOpener {
     if (offline.length > 0) throw offlineError(offline);
     const refusal = this.#options.refuseChannels?.(requests.length);
     if (refusal !== undefined) throw new OpenError('open_failed', refusal);
-    const channels = requests.map((request) => this.#create(request));
+    const spentSat = caller.fundOutside ? 0n : sumOf(requests.map(({ amountSat }) => amountSat));
+    const channels = requests.map((request) => this.#create(request, spentSat));
     this.#begin(channels, caller);
     for (const [position, channel] of channels.entries()) {
       const { pushMsat = 0n, choice } = requests[position] ?? {};
@@ -268,12 +273,12 @@ export class ChannelOpener {
     return requests.map((each) => ({ ...each, isDualFunded: isDualFunded && peers.fundsTogether(each.nodeId) }));
   }
 
-  #create(request: OpenRequest): LiveChannel {
+  #create(request: OpenRequest, spentSat: Sat): LiveChannel {
     const { nodeId, amountSat, announce, closeTo, feeratePerKw, fundingFeeratePerKw } = request;
     const { channels, randomBytes, chainHash, newScript, blockHeight } = this.#options;
     const estimated = withEstimate(this.#options.feeEstimate());
-    const isZeroFee = request.isSold !== true && this.isZeroFeeWith(nodeId);
-    return channels.create({
+    const format = request.isSold !== true && this.isZeroFeeWith(nodeId) ? 'zero_fee' : 'anchors';
+    const terms = {
       isOpener: true,
       isDualFunded: request.isDualFunded === true,
       openedAtHeight: blockHeight(),
@@ -281,7 +286,7 @@ export class ChannelOpener {
       chainHash,
       temporaryChannelId: randomBytes(32),
       fundingSatoshis: amountSat,
-      ...offeredTerms(this.#options.featuresWith(nodeId), request, isZeroFee ? 'zero_fee' : 'anchors'),
+      ...offeredTerms(this.#options.featuresWith(nodeId), request, format),
       localAlias: this.#options.newAlias(),
       announce,
       ...estimated,
@@ -291,7 +296,8 @@ export class ChannelOpener {
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
       hasUpfrontShutdownScript: closeTo !== undefined,
-    });
+    };
+    return channels.create(terms, this.#options.slotsFor?.(nodeId, format, spentSat));
   }
 
   #begin(channels: readonly LiveChannel[], caller: OpenCaller): void {

@@ -65,8 +65,17 @@ export class Circuits {
 
   constructor(options: CircuitsOptions) {
     this.#options = options;
-    this.queue = new ForwardQueue(options, (key) => this.#resume(key));
-    this.held = new HeldForwards(options, this.queue, this.#send.bind(this), this.#mayForward.bind(this));
+    this.queue = new ForwardQueue(
+      options,
+      (key) => this.#resume(key),
+      (channelIndex) => this.#numAsking(channelIndex),
+    );
+    this.held = new HeldForwards(
+      options,
+      this.queue,
+      this.#send.bind(this),
+      (...to) => this.#mayForward(...to) === true,
+    );
     this.#load();
   }
 
@@ -98,7 +107,7 @@ export class Circuits {
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
     const outgoing = outgoingChannel(directory, request.next);
-    const lane = this.queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
+    const lane = this.queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex, request.next.amountMsat);
     const circuit = newCircuit(request, outgoing, lane, clock.now());
     this.#byIncoming.set(circuit.key, circuit);
     if (outgoing.channel === undefined && this.held.wants(request.next)) this.#send(circuit, { type: 'hold' });
@@ -125,7 +134,10 @@ export class Circuits {
     const circuit = this.#byReference(reference);
     if (circuit === undefined) return false;
     const { request, actor, refusedBy } = circuit;
-    refusedBy.push(actor.data.outgoing.channelIndex ?? -1);
+    const { channelIndex = -1 } = actor.data.outgoing;
+    // Our own payments may have taken the last slot in this turn. The forward then waits for that channel.
+    const isFull = circuit.lane !== undefined && this.queue.lanes.awaitsSlot(circuit.lane, 0);
+    if (!isFull || !this.queue.mayWait(circuit)) refusedBy.push(channelIndex);
     if (request === undefined || actor.state !== 'offering') this.#refuse(circuit);
     else this.#admit(circuit, request.next, this.#named(actor.data));
     return true;
@@ -233,7 +245,10 @@ export class Circuits {
   #load(): void {
     for (const row of this.#options.store.live()) {
       const { incoming, outgoing } = row.data;
-      const circuit = restoredCircuit(row, this.queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
+      const circuit = restoredCircuit(
+        row,
+        this.queue.laneOf(incoming.channelIndex, outgoing.channelIndex, outgoing.amountMsat),
+      );
       this.#byIncoming.set(circuit.key, circuit);
       this.#index(circuit);
       this.queue.moved(circuit, undefined);
@@ -250,8 +265,13 @@ export class Circuits {
     const { actor, refusedBy } = circuit;
     const { incoming, outgoing } = actor.data;
     const blockHeight = directory.blockHeight();
-    const isBarred = ({ channelIndex }: OwnChannel): boolean =>
-      this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
+    const lacksReserve = new Set<number>();
+    const isBarred = ({ channelIndex }: OwnChannel): boolean => {
+      if (this.held.holder?.isUnpaid(channelIndex) === true) return true;
+      const answer = this.#mayForward(circuit, channelIndex, circuit.lane !== undefined && this.queue.mayWait(circuit));
+      if (answer === 'wait') lacksReserve.add(channelIndex);
+      return answer === false;
+    };
     // If we have just restarted and the outgoing peer has not reconnected yet, treat the outgoing channel as usable, so
     // that we queue the forward instead of failing it. A failure would be costly, because lnd payers avoid a route for
     // a long time after one failure.
@@ -274,7 +294,7 @@ export class Circuits {
             .filter((each) => !isBarred(each))
             .map(discounted),
         refusedBy,
-        admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex),
+        admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex, lacksReserve.has(channelIndex)),
       });
     if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
     if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
@@ -297,8 +317,14 @@ export class Circuits {
     return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
   }
 
-  #mayForward(circuit: LiveCircuit, channelIndex: number): boolean {
-    return this.#options.directory.mayForward(channelIndex, circuit.actor.data, () => this.asked(circuit));
+  #mayForward(circuit: LiveCircuit, channelIndex: number, mayWait?: boolean): boolean | 'wait' {
+    return this.#options.directory.mayForward(channelIndex, circuit.actor.data, () => this.asked(circuit), mayWait);
+  }
+
+  #numAsking(channelIndex: number): number {
+    let count = 0;
+    for (const { lane } of this.#asking) if (lane?.channelIndex === channelIndex) count++;
+    return count;
   }
 
   #refuse(circuit: LiveCircuit): void {
@@ -312,7 +338,7 @@ export class Circuits {
     const { directory } = this.#options;
     if (circuit.isWithdrawn === true) renewRequest(circuit, directory);
     const { request, actor } = circuit;
-    if (request === undefined || directory.mustRejectHtlc(request.channelIndex, request.htlc, true))
+    if (request === undefined || directory.mustRejectHtlc(request.channelIndex, request.htlc, { purpose: 'forward' }))
       this.#refuse(circuit);
     else this.#admit(circuit, request.next, this.#named(actor.data));
   }

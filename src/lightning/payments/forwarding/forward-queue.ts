@@ -1,5 +1,6 @@
 import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { MAX_WAIT_MS, type Admission } from '../../../../machines/forwarding/peer-share.ts';
+import type { Msat } from '../../../../protocols/units.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import { Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
@@ -33,15 +34,21 @@ export class ForwardQueue {
   readonly #directory: ChannelDirectory;
   readonly #clock: ForwardQueueOptions['clock'];
   readonly #timers: Tasks;
-  /** The lanes whose circuits wait for quiescence to end, or for a peer to reconnect. */
+  readonly #numAsking: (channelIndex: number) => number;
+  /** The lanes whose circuits wait for something other than their own share, and so are tried after each turn. */
   readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
 
   /**
    * `resume` is called with the key of a queued circuit, either when the circuit may proceed or when its wait times
-   * out.
+   * out. `numAsking` counts the circuits that have asked a channel for an HTLC, and have no response yet.
    */
-  constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
+  constructor(
+    options: ForwardQueueOptions,
+    resume: (key: string) => void,
+    numAsking: (channelIndex: number) => number,
+  ) {
+    this.#numAsking = numAsking;
     this.lanes = new Lanes(options);
     this.awaitsPeer = options.awaitsPeer ?? (() => false);
     this.#directory = options.directory;
@@ -50,23 +57,30 @@ export class ForwardQueue {
     this.#resume = resume;
   }
 
-  laneOf(incomingIndex: number, outgoingIndex: number | undefined): Lane<LiveCircuit> | undefined {
+  laneOf(incomingIndex: number, outgoingIndex: number | undefined, amountMsat: Msat): Lane<LiveCircuit> | undefined {
     const peer = this.#directory.peerOf(incomingIndex);
-    return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
+    return peer === undefined || outgoingIndex === undefined
+      ? undefined
+      : this.lanes.of(peer, outgoingIndex, amountMsat);
+  }
+
+  mayWait({ createdAtMs }: LiveCircuit): boolean {
+    return this.#clock.now() - createdAtMs < MAX_WAIT_MS;
   }
 
   /**
    * Decides whether the forward may use the outgoing channel now, given the incoming peer's jamming limits. The forward
-   * must also wait while that channel is quiescent, or while the incoming or outgoing peer has yet to reconnect after
-   * our restart.
+   * must also wait while that channel is full or quiescent, while the fee reserve has no room (`lacksReserve`), or
+   * while the incoming or outgoing peer has yet to reconnect after our restart.
    */
-  admission(circuit: LiveCircuit, channelIndex: number): Admission {
-    const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
+  admission(circuit: LiveCircuit, channelIndex: number, lacksReserve: boolean = false): Admission {
+    const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex, circuit.amountMsat);
     if (lane === undefined) return 'pass';
     const admission = this.lanes.admission(lane, circuit);
     if (admission !== 'pass' && admission !== 'wait') return admission;
     const isPaused = this.#isPaused(channelIndex) || this.awaitsPeer(circuit.actor.data.incoming.channelIndex);
-    if (!isPaused || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS) return admission;
+    const isFull = (): boolean => admission === 'pass' && this.lanes.awaitsSlot(lane, this.#numAsking(channelIndex));
+    if (!(isPaused || lacksReserve || isFull()) || !this.mayWait(circuit)) return admission;
     this.#paused.add(lane);
     return 'wait';
   }
@@ -75,7 +89,7 @@ export class ForwardQueue {
     return this.#paused.size > 0;
   }
 
-  /** Resumes the circuits whose channel is no longer quiescent or reconnecting. */
+  /** Resumes the circuits that no longer have to wait. */
   continuePaused(): void {
     // Iterate over a copy, because the loop may add entries to `#paused`. `#resumeWaiting` pauses a lane again if the
     // lane's incoming peer is still offline.
@@ -98,7 +112,7 @@ export class ForwardQueue {
     if (lane === undefined) return;
     const { channelIndex = lane.channelIndex } = actor.data.outgoing;
     if (from === to && channelIndex === lane.channelIndex) return;
-    if (channelIndex !== lane.channelIndex) circuit.lane = this.lanes.of(lane.peer, channelIndex);
+    if (channelIndex !== lane.channelIndex) circuit.lane = this.lanes.of(lane.peer, channelIndex, circuit.amountMsat);
     this.lanes.move(lane, circuit, from, undefined);
     this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
     if (from === 'passing' && to === 'waiting') this.#paused.add(lane);
@@ -114,6 +128,7 @@ export class ForwardQueue {
     for (const next of lane.waiting) {
       if (this.admission(next, lane.channelIndex) === 'wait') break;
       this.#resume(next.key);
+      if (lane.waiting.has(next)) break;
     }
   }
 

@@ -98,7 +98,7 @@ export class HeldForwards {
     const circuit = this.#circuits.get(key);
     if (circuit?.request === undefined) return;
     const { request } = circuit;
-    circuit.lane = this.#queue.laneOf(request.channelIndex, channelIndex);
+    circuit.lane = this.#queue.laneOf(request.channelIndex, channelIndex, circuit.amountMsat);
     const isUnpaid = this.holder?.isUnpaid(channelIndex) === true;
     const admission = isUnpaid ? 'pass' : this.#queue.admission(circuit, channelIndex);
     // Use placeholder limits that the HTLC always satisfies. The channel checks its real limits when we ask it to offer

@@ -1,3 +1,4 @@
+import type { SlotKind } from '../../../../machines/channel/commitments/balances.ts';
 import {
   admission,
   type Admission,
@@ -16,20 +17,22 @@ export interface LaneForward {
   readonly amountMsat: Msat;
 }
 
-/** The forwards that come from one peer and leave over one channel. */
+/** The forwards that come from one peer and leave over one channel, in one kind of slot. */
 export class Lane<Forward extends LaneForward> implements PeerUse {
   /** The queued forwards, oldest first. */
   readonly waiting = new Set<Forward>();
   readonly key: string;
   readonly peer: NodeId;
   readonly channelIndex: number;
+  readonly kind: SlotKind;
   amountMsat = 0n;
   heldMsat = 0n;
   readonly #young = new Set<Forward>();
   readonly #held = new Set<Forward>();
 
-  constructor(peer: NodeId, channelIndex: number) {
-    this.key = laneKey(peer, channelIndex);
+  constructor(peer: NodeId, channelIndex: number, kind: SlotKind = 'any') {
+    this.key = laneKey(peer, channelIndex, kind);
+    this.kind = kind;
     this.peer = peer;
     this.channelIndex = channelIndex;
   }
@@ -68,7 +71,9 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
   }
 }
 
-const laneKey = (peer: NodeId, channelIndex: number): string => `${peer}/${channelIndex}`;
+const slotsKey = (channelIndex: number, kind: SlotKind): string => `${channelIndex}${kind === 'any' ? '' : '/outputs'}`;
+const laneKey = (peer: NodeId, channelIndex: number, kind: SlotKind): string =>
+  `${peer}/${slotsKey(channelIndex, kind)}`;
 
 /**
  * The stage of a forward, for the purpose of jamming limits:
@@ -89,7 +94,7 @@ export interface LaneCounts {
 
 export interface LanesOptions {
   readonly peerShares: PeerShares;
-  readonly directory: Pick<ChannelDirectory, 'slots' | 'freeMsat'>;
+  readonly directory: Pick<ChannelDirectory, 'slots' | 'slotKind' | 'freeMsat'>;
   readonly clock: Clock;
   readonly publish: (notice: PaymentsNotice) => void;
 }
@@ -101,8 +106,8 @@ export interface LanesOptions {
 export class Lanes<Forward extends LaneForward> {
   readonly #options: LanesOptions;
   readonly #lanes = new Map<string, Lane<Forward>>();
-  /** The number of forwards in flight, by outgoing channel. */
-  readonly #passing = new Map<number, number>();
+  /** The number of forwards in flight, and the lanes that have any, by outgoing channel and kind of slot. */
+  readonly #passing = new Map<string, { count: number; readonly lanes: Set<Lane<Forward>> }>();
   /** The keys of the lanes that were reported as jammed. */
   readonly #jammed = new Set<string>();
   readonly #refused = { slots: 0, liquidity: 0 };
@@ -123,25 +128,37 @@ export class Lanes<Forward extends LaneForward> {
 
   /**
    * Gets or creates the lane for forwards from `peer` to the outgoing channel `channelIndex`. We never remove empty
-   * lanes, because their number is bounded: there is at most one lane per pair of channels.
+   * lanes, because their number is bounded: there are at most two lanes per pair of channels.
    */
-  of(peer: NodeId, channelIndex: number): Lane<Forward> {
-    const known = this.#lanes.get(laneKey(peer, channelIndex));
+  of(peer: NodeId, channelIndex: number, amountMsat: Msat): Lane<Forward> {
+    const kind = this.#options.directory.slotKind(channelIndex, amountMsat);
+    const known = this.#lanes.get(laneKey(peer, channelIndex, kind));
     if (known !== undefined) return known;
-    const lane = new Lane<Forward>(peer, channelIndex);
+    const lane = new Lane<Forward>(peer, channelIndex, kind);
     this.#lanes.set(lane.key, lane);
     return lane;
   }
 
   admission(lane: Lane<Forward>, { createdAtMs }: Forward): Admission {
     const { peerShares, directory, clock } = this.#options;
-    const { channelIndex } = lane;
+    const { channelIndex, kind } = lane;
     const room = {
-      slots: directory.slots(channelIndex),
-      othersCount: (this.#passing.get(channelIndex) ?? 0) - lane.count,
+      slots: directory.slots(channelIndex, kind).total,
+      othersCount: (this.#passing.get(slotsKey(channelIndex, kind))?.count ?? 0) - lane.count,
       freeMsat: () => directory.freeMsat(channelIndex),
     };
     return admission(peerShares, this.#aged(lane), room, clock.now() - createdAtMs);
+  }
+
+  /**
+   * Returns true if the lane's channel has no free slot, but is likely to have one soon. `numAsked` forwards have
+   * requested a slot that the channel still counts as free.
+   */
+  awaitsSlot({ channelIndex, kind }: Lane<Forward>, numAsked: number): boolean {
+    const { total, free } = this.#options.directory.slots(channelIndex, kind);
+    if (free > numAsked) return false;
+    const lanes = [...(this.#passing.get(slotsKey(channelIndex, kind))?.lanes ?? [])];
+    return lanes.reduce((sum, each) => sum + this.#aged(each).heldCount, 0) < total;
   }
 
   move(lane: Lane<Forward>, forward: Forward, from: Place, to: Place): void {
@@ -149,8 +166,12 @@ export class Lanes<Forward extends LaneForward> {
     if (from === 'passing') lane.remove(forward);
     if (to === 'waiting') lane.waiting.add(forward);
     if (to === 'passing') lane.add(forward);
-    const change = Number(to === 'passing') - Number(from === 'passing');
-    this.#passing.set(lane.channelIndex, (this.#passing.get(lane.channelIndex) ?? 0) + change);
+    const key = slotsKey(lane.channelIndex, lane.kind);
+    const passing = this.#passing.get(key) ?? { count: 0, lanes: new Set() };
+    passing.count += Number(to === 'passing') - Number(from === 'passing');
+    if (lane.count > 0) passing.lanes.add(lane);
+    else passing.lanes.delete(lane);
+    this.#passing.set(key, passing);
   }
 
   /** Reports the lane as jammed. Call this once the rejection of a forward is on disk. */

@@ -4,7 +4,9 @@ import { MAX_WAITING_AMP_HTLCS } from '../../../../machines/invoice/amp.ts';
 import type { InvoicePart } from '../../../../machines/invoice/invoice.ts';
 import type { AmpRecord } from '../../../../protocols/onion/amp.ts';
 import type { FinalPayload } from '../../../../protocols/onion/payload.ts';
+import { sumOf } from '../../../../protocols/units.ts';
 import type { Archived } from '../storage/archived.ts';
+import type { HtlcUse } from '../switch/accepted-htlcs.ts';
 import { ampInvoiceHash, ampReceiptHash, isAmpInvoiceSecret } from './amp-ids.ts';
 import { ampSet, spontaneousInvoice, substituteHash, type LiveInvoice } from './live-invoice.ts';
 
@@ -31,7 +33,11 @@ export function partOf({ channelIndex, htlc, payload }: FinalHtlc, nowMs: number
 }
 
 /** Returns the invoice whose statechart decides about the HTLC, or undefined if the HTLC must be failed. */
-export function invoiceFor({ htlc, payload }: FinalHtlc, known: KnownInvoices, nowMs: number): LiveInvoice | undefined {
+export function invoiceFor(
+  { htlc, payload }: Pick<FinalHtlc, 'htlc' | 'payload'>,
+  known: KnownInvoices,
+  nowMs: number,
+): LiveInvoice | undefined {
   if (payload.amp !== undefined) return setFor(payload.amp, payload, known, nowMs);
   const { find, archived } = known;
   const named = find(htlc.paymentHash);
@@ -62,6 +68,18 @@ function setFor(
   const receiptHash = ampReceiptHash(setId);
   if (archived.invoice(receiptHash)) return undefined;
   return find(receiptHash) ?? ampSet({ setId, paymentSecret, customRecords, createdAtMs }, invoice);
+}
+
+/** Says what an HTLC is for. `find` returns its invoice. */
+export function useOf(payload: FinalPayload, find: () => LiveInvoice | undefined): HtlcUse {
+  const { amtToForwardMsat, paymentData, keysendPreimage, amp } = payload;
+  const hasInvoice = amp ? paymentData && isAmpInvoiceSecret(paymentData.paymentSecret) : keysendPreimage === undefined;
+  const purpose = hasInvoice ? 'invoice' : 'spontaneous';
+  if (paymentData === undefined) return { purpose };
+  const { state, data } = find()?.actor ?? {};
+  const earlierParts = state === 'collecting' ? (data?.parts ?? []) : [];
+  const isShort = sumOf(earlierParts.map((part) => part.amtToForwardMsat)) + amtToForwardMsat < paymentData.totalMsat;
+  return { purpose, earlierParts, isUndecided: isShort && (state === 'open' || state === 'collecting') };
 }
 
 /** Returns whether the channel has as many HTLCs of incomplete AMP sets as we hold. */

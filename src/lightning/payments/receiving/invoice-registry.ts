@@ -13,11 +13,12 @@ import { invoiceChange, type MoneyListener } from '../money-changes.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from '../records.ts';
 import { missing } from '../storage/archived.ts';
 import { hashKey, type InvoiceStore } from '../storage/invoice-store.ts';
+import type { HtlcUse } from '../switch/accepted-htlcs.ts';
 import type { CurrentTurn } from '../switch/current-turn.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import type { HtlcResponder } from '../switch/htlc-responder.ts';
-import { invoiceFor, isCrowded, partOf, type FinalHtlc } from './arrivals.ts';
+import { invoiceFor, isCrowded, partOf, useOf, type FinalHtlc } from './arrivals.ts';
 import { InvoiceExpiry } from './invoice-expiry.ts';
 import {
   makeInvoice,
@@ -203,6 +204,19 @@ export class InvoiceRegistry {
       const part = { channelIndex: final.channelIndex, id: final.htlc.id, amountMsat: final.htlc.amountMsat };
       upstream.fail(part, final.sharedSecret, unknownDetails(part, directory.blockHeight()));
     }
+  }
+
+  /** Says what an HTLC is for, before `arrived` takes it. */
+  useOf(final: Pick<FinalHtlc, 'htlc' | 'payload'>): HtlcUse {
+    const { clock, store } = this.#options;
+    return useOf(final.payload, () => {
+      try {
+        return invoiceFor(final, { find: (hash) => this.#find(hash), archived: store.archived }, clock.now());
+      } catch (error) {
+        if (error instanceof DamagedRowError) return undefined;
+        throw error;
+      }
+    });
   }
 
   #take(final: FinalHtlc): void {

@@ -1,3 +1,4 @@
+import type { SlotKind } from '../../../../machines/channel/commitments/balances.ts';
 import { outstanding } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentEffect, PaymentEvent, PaymentPart } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
@@ -17,7 +18,7 @@ import type { IdempotencyKey } from './idempotency-keys.ts';
 import { livePayment, newPayment, storedPayment, type LivePayment } from './live-payment.ts';
 import { LivePayments } from './live-payments.ts';
 import { PartSender } from './part-sender.ts';
-import { PaymentQueue } from './payment-queue.ts';
+import { MAX_QUEUED, PaymentQueue } from './payment-queue.ts';
 import { noticeOf } from './payment-record.ts';
 import type { PaymentPlan } from './payment-request.ts';
 import { giveUp, searchRoutes } from './search-routes.ts';
@@ -151,12 +152,12 @@ export class PaymentSender {
   }
 
   get hasQueued(): boolean {
-    return this.#queue.channels().length > 0 || this.#busy.hasWaiting;
+    return this.#queue.size > 0 || this.#busy.hasWaiting;
   }
 
   /** Resumes one queued payment whose wait for a free HTLC slot is over. Returns false if no payment is ready. */
   continueQueued(): boolean {
-    const queued = this.#queue.takeNext(this.#options.directory.fullChannels());
+    const queued = this.#queue.takeNext((slot) => this.#options.directory.fullChannels(slot));
     const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
     // Skip the payment if it is no longer in the `queued` state. This can happen to a queued payment that we restored
@@ -271,7 +272,7 @@ export class PaymentSender {
         this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst), this.#busy));
         return;
       case 'awaitChannel':
-        if (this.#queue.hasRoom) this.#queue.add(effect.shortChannelId, payment);
+        if (this.#queue.size < MAX_QUEUED) this.#queue.add(effect.shortChannelId, payment, effect.slot);
         else this.#send(payment, giveUp(this.#options.directory, effect.shortChannelId));
         return;
       case 'awaitRoute':
@@ -297,8 +298,10 @@ export class PaymentSender {
    * Returns which of our channels a payment must treat as full. A new payment must also treat a channel as full if
    * other payments are already waiting for that channel. This keeps the new payment from jumping the queue.
    */
-  #busyChannels(isNew: boolean): readonly bigint[] {
-    const full = this.#options.directory.fullChannels();
-    return isNew ? [...new Set([...full, ...this.#queue.channels()])] : full;
+  #busyChannels(isNew: boolean): (slot: SlotKind) => readonly bigint[] {
+    return (slot) => {
+      const full = this.#options.directory.fullChannels(slot);
+      return isNew ? [...new Set([...full, ...this.#queue.channels('any'), ...this.#queue.channels(slot)])] : full;
+    };
   }
 }

@@ -1,3 +1,4 @@
+import type { SlotKind } from '../../../../machines/channel/commitments/balances.ts';
 import { outstanding } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentData, PaymentEvent, PaymentFailure } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
@@ -49,14 +50,14 @@ const STILL_LOADING = 'this node is still loading the graph';
 const TRY_LATER = 'Try again when `runnel getinfo` shows that the graph is loaded';
 
 /**
- * Finds routes for the unsent amount of a payment, and returns the result as a statechart event. `busy` lists those of
- * our channels that cannot take another HTLC right now. Remote hops can be busy too, if they have run out of HTLC
+ * Finds routes for the unsent amount of a payment, and returns the result as a statechart event. `busyFor` lists those
+ * of our channels that have no free slot of a kind. Remote hops can be busy too, if they have run out of HTLC
  * slots. If no route avoids all busy channels and hops, the returned event makes the payment wait.
  */
 export function searchRoutes(
   { router, directory, clock, isGraphLoading, awaitsPeer }: RouteSources,
   payment: LivePayment,
-  busy: readonly bigint[],
+  busyFor: (slot: SlotKind) => readonly bigint[],
   busyHops: Pick<BusyHops, 'exclusionsOf' | 'avoidedIn'>,
 ): PaymentEvent {
   const { search } = payment;
@@ -97,16 +98,25 @@ export function searchRoutes(
     };
     const best = detours.length === 0 ? plain : findWithout(detours);
     if (best === undefined) return { type: 'routeBusy' };
-    const shortChannelId = busy.find((id) => best.parts.some(({ route }) => route.hops[0]?.shortChannelId === id));
-    if (shortChannelId === undefined) return routesFound(best);
+    const slotOf = ({ hops: [first], totalAmountMsat }: Route) => {
+      const shortChannelId = first?.shortChannelId ?? 0n;
+      return { shortChannelId, slot: directory.slotKind(shortChannelId, totalAmountMsat) };
+    };
+    const blockedIn = ({ parts }: FoundParts) =>
+      parts
+        .map(({ route }) => slotOf(route))
+        .find(({ shortChannelId, slot }) => busyFor(slot).includes(shortChannelId));
+    const blocked = blockedIn(best);
+    if (blocked === undefined) return routesFound(best);
+    const busy = busyFor(blocked.slot);
     // The best route starts with a channel in `busy`, which cannot take another HTLC right now. Search for a route that
     // avoids our busy channels. We skip this search if all our usable channels are busy, because the search would fail,
     // and failed searches take the longest.
     if (directory.numUsable() > busy.length) {
       const other = findWithout([...detours, { channels: busy }]);
-      if (other !== undefined) return routesFound(other);
+      if (other !== undefined && blockedIn(other) === undefined) return routesFound(other);
     }
-    return { type: 'channelFull', shortChannelId };
+    return { type: 'channelFull', ...blocked };
   } catch (error) {
     // The router throws if an invoice makes impossible demands, such as a time lock of 2^32 blocks. Treat such an error
     // as a failed search.

@@ -1,5 +1,12 @@
 import { answersTo, inboundIdOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
-import { affordableMsat, isFull, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
+import {
+  affordableMsat,
+  freeSlots,
+  slotKindOf,
+  slotsOf,
+  spendableMsat,
+  type SlotKind,
+} from '../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { lossOf } from '../../../../machines/channel/resolution/lost-htlcs.ts';
@@ -48,8 +55,11 @@ export interface DirectoryOptions {
 const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
 
 const takesPayments: ChannelTest = (channel) => channel.takesPayments;
-const isBusy: ChannelTest = (each) =>
-  each.isUsable ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments;
+const lacksSlot =
+  (kind: SlotKind): ChannelTest =>
+  (each) =>
+    each.isUsable ? freeSlots(negotiated(each.data), each.htlcs, 'local', kind) === 0 : each.takesPayments;
+const isBusy = { any: lacksSlot('any'), output: lacksSlot('output') };
 
 export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const { channels, policies, updates, channelPolicy, blockHeight, announceUnusable, isChainOld } = options;
@@ -105,6 +115,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       .ofPeer(peer)
       .filter(takesPayments)
       .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
+  const answering = (scid: bigint): LiveChannel | undefined =>
+    channels.withId(scid).find(({ data }) => answersTo(data, scid));
   const candidates = once(() => inboundCandidates(channels, options.graph, (channel) => view(channel)[0]));
   return {
     inboundCandidates: (fits, amountMsat) => candidates()(fits, amountMsat),
@@ -129,31 +141,37 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     channels: () => [...channels.all()].flatMap(view),
     peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
     isPaused: (channelIndex) => channels.get(channelIndex)?.isBrieflyUnavailable === true,
-    mayForward(channelIndex, forward, asked) {
+    mayForward(channelIndex, forward, asked, mayWait) {
       const channel = channels.get(channelIndex);
-      return channel === undefined || options.risk.mayForward(channel, forward, asked);
+      return channel === undefined || options.risk.mayForward(channel, forward, asked, mayWait);
     },
-    slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
+    slotKind: (id, amountMsat) =>
+      slotKindOf((typeof id === 'number' ? channels.get(id) : answering(id))?.data.remote, amountMsat),
+    slots(channelIndex, kind) {
+      const { data, htlcs } = channels.get(channelIndex) ?? {};
+      if (data?.remote === undefined || htlcs === undefined) return { total: 0, free: 0 };
+      return { total: slotsOf(data.remote, kind), free: freeSlots(negotiated(data), htlcs, 'local', kind) };
+    },
     freeMsat(channelIndex) {
       const channel = channels.get(channelIndex);
       return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
     },
     numUsable: () => channels.count(takesPayments),
-    fullChannels() {
+    fullChannels(kind) {
       // While our chain tip is stale, report every channel as full so that payments wait. An HTLC expiry computed from
       // a stale tip may already be in the past, and offering such an HTLC would cause a force close.
-      return channels.where(isChainOld() ? takesPayments : isBusy).flatMap(({ data }) => ownIdOf(data) ?? []);
+      return channels.where(isChainOld() ? takesPayments : isBusy[kind]).flatMap(({ data }) => ownIdOf(data) ?? []);
     },
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);
       if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
       return (own && updates.ours(own, scid)) ?? new Uint8Array();
     },
-    isCrowdedOut(channelIndex, htlc) {
+    isCrowdedOut(channelIndex, htlc, use, asked) {
       const channel = channels.get(channelIndex);
-      return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc);
+      return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc, use, asked);
     },
-    mustRejectHtlc(channelIndex, htlc, isForward, asked) {
+    mustRejectHtlc(channelIndex, htlc, use, asked) {
       // Reject all HTLCs while our chain tip is stale, because an expired HTLC would look valid. The upstream peer
       // could time out such an HTLC on chain after we had paid the next node.
       if (isChainOld()) return true;
@@ -163,7 +181,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
         return true;
       if (breaksPeerReserve(negotiated(channel.data), channel.htlcs, htlc, channelPolicy)) return true;
-      return !options.risk.mayAccept(channel, htlc, isForward, asked);
+      return !options.risk.mayAccept(channel, htlc, use, asked);
     },
     lossOf({ channelIndex, id }) {
       const channel = channels.get(channelIndex);

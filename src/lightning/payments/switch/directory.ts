@@ -1,3 +1,4 @@
+import type { SlotKind } from '../../../../machines/channel/commitments/balances.ts';
 import type { HtlcLoss } from '../../../../machines/channel/resolution/lost-htlcs.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../../machines/forwarding/circuit.ts';
 import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
@@ -6,6 +7,7 @@ import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import type { InboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
 import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { HtlcUse } from './accepted-htlcs.ts';
 
 /** The present state of one of our channels. */
 export interface OwnChannel {
@@ -103,19 +105,27 @@ export interface ChannelDirectory {
   isPaused(channelIndex: number): boolean;
   /**
    * Returns whether a forward over this channel stays within the limits on money at risk. The `asked` callback lists
-   * the outgoing HTLCs that we are about to offer for other forwards. Those HTLCs also count toward the limits.
+   * the outgoing HTLCs that we are about to offer for other forwards. Those HTLCs also count toward the limits. With
+   * `mayWait`, the answer is `wait` if our on-chain fee reserve is likely to have room soon.
    */
-  mayForward(channelIndex: number, forward: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean;
-  /** Returns how many HTLCs the channel's peer accepts at once. */
-  slots(channelIndex: number): number;
+  mayForward(
+    channelIndex: number,
+    forward: CircuitData,
+    asked: () => readonly OutgoingHtlc[],
+    mayWait?: boolean,
+  ): boolean | 'wait';
+  /** Returns the kind of slot that an HTLC needs in the channel with this index or short channel id. */
+  slotKind(channel: number | bigint, amountMsat: Msat): SlotKind;
+  /** Returns how many HTLCs of this kind the channel's peer accepts at once, and how many more we may offer now. */
+  slots(channelIndex: number, kind: SlotKind): { readonly total: number; readonly free: number };
   /** Returns the amount that we could send over the channel now, ignoring the limit on HTLC slots. */
   freeMsat(channelIndex: number): Msat;
   /**
    * Returns the short channel ids of the channels that are usable but cannot add an HTLC right now. Such a channel is
-   * waiting for a free HTLC slot or for the end of quiescence. While our chain tip is stale, every usable channel
+   * waiting for a free slot of this kind or for the end of quiescence. While our chain tip is stale, every usable channel
    * counts as full.
    */
-  fullChannels(): readonly bigint[];
+  fullChannels(kind: SlotKind): readonly bigint[];
   /**
    * Returns our latest `channel_update` for a channel, to include in a failure message (BOLT 4). The update identifies
    * the channel by `shortChannelId`, which is the id that the onion used.
@@ -125,9 +135,9 @@ export interface ChannelDirectory {
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
   /**
    * Returns true if this incoming HTLC must wait until some other pending HTLCs are resolved. That is the case if our
-   * on-chain fee reserve is enough for this HTLC alone, but not for all the HTLCs together.
+   * on-chain fee reserve has no room for this HTLC now, but is likely to have room soon.
    */
-  isCrowdedOut(channelIndex: number, htlc: HtlcDetails): boolean;
+  isCrowdedOut(channelIndex: number, htlc: HtlcDetails, use: HtlcUse, asked: () => readonly OutgoingHtlc[]): boolean;
   /**
    * Returns whether an incoming HTLC must be failed regardless of its onion (BOLT 2). Any of these reasons is enough:
    *
@@ -139,12 +149,7 @@ export interface ChannelDirectory {
    * The `asked` callback lists the outgoing HTLCs that we are about to offer. If the incoming HTLC is a forward, the
    * caller may omit `asked`, since `mayForward` takes those outgoing HTLCs into account later.
    */
-  mustRejectHtlc(
-    channelIndex: number,
-    htlc: HtlcDetails,
-    isForward: boolean,
-    asked?: () => readonly OutgoingHtlc[],
-  ): boolean;
+  mustRejectHtlc(channelIndex: number, htlc: HtlcDetails, use: HtlcUse, asked?: () => readonly OutgoingHtlc[]): boolean;
   /**
    * Checks whether we have lost an incoming HTLC in a channel close, so that even the preimage cannot claim the HTLC.
    * Returns undefined if the HTLC is not lost. Otherwise, the result says whether the close has confirmed.

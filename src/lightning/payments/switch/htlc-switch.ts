@@ -47,6 +47,8 @@ export interface HtlcSwitchOptions
    * if `work` throws or the turn is discarded.
    */
   readonly inTurn: Dispatcher['inTurn'];
+  /** If true, keysend and AMP payments without an invoice fail. */
+  readonly refusesSpontaneous?: boolean | undefined;
   /** Publishes a notice. Called once the turn that produced the notice is on disk. Must not throw. */
   readonly publish: (notice: PaymentsNotice) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
@@ -116,6 +118,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       clock: options.clock,
       interceptor: this.interceptor,
       jit: options.jit,
+      refusesSpontaneous: options.refusesSpontaneous,
       command: (work) => this.command(work),
       signer: options.signer,
       replayLog: this.#replayLog,

@@ -15,6 +15,7 @@ import { outgoingChannel } from '../forwarding/outgoing-channel.ts';
 import type { InvoiceRegistry } from '../receiving/invoice-registry.ts';
 import type { JitGate } from '../receiving/jit-gate.ts';
 import type { PartSender } from '../sending/part-sender.ts';
+import type { HtlcUse } from './accepted-htlcs.ts';
 import type { CurrentTurn } from './current-turn.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { HtlcInterceptor } from './htlc-interceptor.ts';
@@ -37,6 +38,7 @@ export interface IncomingHtlcsOptions {
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
   readonly jit: (() => JitGate) | undefined;
+  readonly refusesSpontaneous?: boolean | undefined;
   /** Runs `work` in a separate turn. Rejects if that turn is discarded. */
   readonly command: (work: () => void) => Promise<void>;
 }
@@ -123,9 +125,17 @@ export class IncomingHtlcs {
     const { channelIndex } = location;
     const onion = this.#read(channelIndex, htlc);
     if (onion === undefined) return true;
-    if (mayWait && onion.instruction.type === 'receive' && this.#options.directory.isCrowdedOut(channelIndex, htlc))
+    const { invoices, directory, circuits } = this.#options;
+    const { instruction } = onion;
+    const use: HtlcUse =
+      instruction.type === 'receive' ? invoices.useOf({ htlc, payload: instruction.payload }) : { purpose: 'forward' };
+    if (
+      mayWait &&
+      instruction.type === 'receive' &&
+      directory.isCrowdedOut(channelIndex, htlc, use, () => circuits.asked())
+    )
       return false;
-    const failure = this.#open(channelIndex, htlc, onion);
+    const failure = this.#open(channelIndex, htlc, onion, use);
     if (failure !== undefined) this.#fail(location, onion, failure);
     return true;
   }
@@ -174,7 +184,7 @@ export class IncomingHtlcs {
    * Hands the HTLC to a forwarding circuit or an invoice, depending on the onion payload. If the payload is invalid or
    * we must reject the HTLC, returns the failure to send instead.
    */
-  #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): FailureMessage | undefined {
+  #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion, use: HtlcUse): FailureMessage | undefined {
     const { replayLog, circuits, invoices, interceptor, directory } = this.#options;
     const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
     const replayKey = onionReplayKey(sharedSecret);
@@ -183,10 +193,12 @@ export class IncomingHtlcs {
     // original sender can decrypt.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
+    if (use.purpose === 'spontaneous' && this.#options.refusesSpontaneous === true)
+      return unknownDetails(htlc, directory.blockHeight());
     // Fail the HTLC if the incoming channel's state forbids accepting it. For example, the channel may be shutting down
     // (BOLT 2, "Closing Initiation: shutdown"), or be over its dust exposure limit
     // (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat").
-    if (directory.mustRejectHtlc(channelIndex, htlc, instruction.type === 'forward', () => circuits.asked()))
+    if (directory.mustRejectHtlc(channelIndex, htlc, use, () => circuits.asked()))
       return this.#rejectionFailure(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#rejectionFailure(instruction);

@@ -129,9 +129,10 @@ export function outcomeOf(
 }
 
 /** Shows the warnings that an answer carries. */
-export function warned<Answer extends Partial<Record<'reserveWarning' | 'warning', string | undefined>>>(
-  answer: Answer,
-): Answer {
-  for (const text of [answer.reserveWarning, answer.warning]) if (text !== undefined) toast(`Warning: ${text}`, 'bad');
+export function warned<
+  Answer extends Partial<Record<'reserveWarning' | 'slotsWarning' | 'warning', string | undefined>>,
+>(answer: Answer): Answer {
+  for (const text of [answer.reserveWarning, answer.slotsWarning, answer.warning])
+    if (text !== undefined) toast(`Warning: ${text}`, 'bad');
   return answer;
 }

@@ -48,9 +48,18 @@ const scaled = (sat: number, feeratePerKw: number): Sat => feeSat(sat / 2.5, fee
 export const smallHtlcSat = (formats: readonly Format[], feeratePerKw: number): Sat =>
   scaled(formats.includes('anchors') ? 9_600 : 5_600, feeratePerKw);
 
+/** A channel accepts from 30 HTLC outputs up to the number of its format, and its first HTLC needs these amounts. */
+const BACKING = {
+  anchors: { slots: 483, minSat: 20_270, maxSat: 215_060 },
+  zero_fee: { slots: 114, minSat: 29_380, maxSat: 89_470 },
+};
+
 /** Returns what the wallet must have to back HTLCs in one channel. The node pays only so much for padding. */
-export const backingSat = (format: Format, htlcsSat: Sat, feeratePerKw: number): Sat =>
-  minOf(scaled(format === 'anchors' ? 215_060 : 89_470, feeratePerKw), maxOf(htlcsSat, UNBACKED_SAT));
+export function backingSat(format: Format, htlcsSat: Sat, feeratePerKw: number, numSlots = Infinity): Sat {
+  const { slots, minSat, maxSat } = BACKING[format];
+  const sat = minSat + ((maxSat - minSat) * (Math.min(numSlots, slots) - 30)) / (slots - 30);
+  return minOf(scaled(sat, feeratePerKw), maxOf(htlcsSat, UNBACKED_SAT));
+}
 
 /** Only so many UTXOs fit into a CPFP transaction, and each beyond the third counts less the fee for its input. */
 export function usableSat(utxosSat: readonly Sat[], formats: readonly Format[], feeratePerKw: number): Sat {

@@ -11,6 +11,8 @@ import { BESIDE_THE_SUM, type Row } from './rows.ts';
 
 export interface ChannelFacts extends Load {
   readonly format: Format;
+  /** The peer may add so many HTLC outputs. By default it may add all that the format allows. */
+  readonly numSlots?: number;
 }
 
 /** One of the last blocks before the expiry asked this feerate, while the wallet had these confirmed UTXOs. */
@@ -43,7 +45,7 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
   const formats = channels.map(({ format }) => format);
   const reservePerKw = bounds.reserveFeeratePerKw(estimatePerKw);
   const backingSat = (some: readonly ChannelFacts[]): Sat =>
-    sumOf(some.map(({ format, stakeSat }) => bounds.backingSat(format, stakeSat, reservePerKw)));
+    sumOf(some.map(({ format, stakeSat, numSlots }) => bounds.backingSat(format, stakeSat, reservePerKw, numSlots)));
   const backs = (utxos: readonly Sat[], some: readonly ChannelFacts[]): boolean =>
     bounds.usableSat(utxos, formats, reservePerKw) >= backingSat(some) &&
     bounds.paysSingles(
@@ -97,8 +99,16 @@ export function lostHtlc(
   if (arrival === undefined) return { amountSat, row: undefined };
   const all = statement.channels.flatMap(({ data }) => {
     const load = owner.loads.get(data.channelIndex);
+    const numSlots = data.local.maxHtlcOutputs ?? data.local.maxAcceptedHtlcs;
     return load
-      ? { data, channelIndex: data.channelIndex, format: formatOf(data), capacitySat: data.fundingSatoshis, ...load }
+      ? {
+          data,
+          numSlots,
+          channelIndex: data.channelIndex,
+          format: formatOf(data),
+          capacitySat: data.fundingSatoshis,
+          ...load,
+        }
       : [];
   });
   const channels = indexes.flatMap((index) => all.filter(({ data }) => data.channelIndex === index));

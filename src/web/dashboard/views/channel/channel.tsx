@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { hasClosingTransaction, hasEnded } from '../../../../../machines/channel/lifecycle.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
+import { slotsText } from '../../../../api/slots-text.ts';
 import { DOUBT_WARNINGS } from '../../../../common/doubt-warnings.ts';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
@@ -253,7 +254,7 @@ function Side({ title, capacityMsat, limits, policy }: SideProps) {
           'Channel reserve': <Sat msat={satToMsat(limits.channelReserveSat)} />,
           'Minimum HTLC': <Sat msat={msatOf(limits.htlcMinimumMsat)} />,
           'Maximum in flight': inFlightMsat > capacityMsat ? 'no limit' : <Sat msat={inFlightMsat} />,
-          'Maximum HTLCs': limits.maxAcceptedHtlcs,
+          'Maximum HTLCs': slotsText(limits),
           'CSV delay (to_self_delay)': `${limits.toSelfDelay} blocks`,
           'Forwarding fee': policy && (
             <>

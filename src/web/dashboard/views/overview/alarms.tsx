@@ -12,7 +12,7 @@ import { Ago } from '../../ui/time.tsx';
 
 type Alarm = Output<'overview'>['alarms'][number];
 
-const NEED_COINS: readonly string[] = ['fee_reserve_low', 'no_fee_coins'] satisfies AlarmCode[];
+const NEED_COINS: readonly string[] = ['fee_reserve_low', 'no_fee_coins', 'unbacked_stopped'] satisfies AlarmCode[];
 
 /** The page on which the owner deals with an alarm, and the text of the button that leads there. */
 const PAGES: Readonly<Record<string, readonly [View, string]>> = {

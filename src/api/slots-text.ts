@@ -1,0 +1,6 @@
+/** The command line and the dashboard show one side's limits on the number of HTLCs in these words. */
+export const slotsText = (limits: {
+  readonly maxAcceptedHtlcs: number;
+  readonly maxHtlcOutputs?: number | undefined;
+}): string =>
+  `${limits.maxAcceptedHtlcs}${limits.maxHtlcOutputs === undefined ? '' : ` (${limits.maxHtlcOutputs} above dust)`}`;
