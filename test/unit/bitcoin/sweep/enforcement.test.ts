@@ -1,6 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { enforcement, type ChannelOutputs, type EnforcementTerms } from '../../../../src/bitcoin/sweep/enforcement.ts';
+import {
+  enforcement,
+  worstCloseSat,
+  type ChannelOutputs,
+  type EnforcementTerms,
+  type HtlcAtStake,
+} from '../../../../src/bitcoin/sweep/enforcement.ts';
 import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
 
 const anchors = (channelIndex: number, now = 1): ChannelOutputs => ({
@@ -64,9 +70,12 @@ describe('enforcing HTLCs', () => {
     expect(unbackedMsat).toBe(250_000_000n);
   });
 
-  it('backs no channel with the base fees of another', () => {
+  it('backs a required channel before it keeps the base fees of another', () => {
     const htlcs = [htlc(900_000n, anchors(1)), htlc(50_000n, anchors(2))];
-    expect([222_859n, 222_860n].map((sat) => judge(htlcs, sat).unbackedMsat)).toEqual([950_000_000n, 50_000_000n]);
+    expect([215_059n, 215_060n].map((sat) => judge(htlcs, sat))).toMatchObject([
+      { isCovered: false, unbackedMsat: 950_000_000n },
+      { isCovered: true, unbackedMsat: 50_000_000n },
+    ]);
   });
 
   it('counts a forward once, and as unbacked if either of its channels is', () => {
@@ -123,6 +132,85 @@ describe('enforcing HTLCs', () => {
         const { neededSat } = judge(all, 0n, feeratePerKw);
         expect(judge(all, neededSat, feeratePerKw).unbackedMsat).toBeLessThanOrEqual(250_000_000n);
       }),
+    );
+  });
+});
+
+describe('the channels that the wallet must back', () => {
+  const requiredOf = (...htlcs: HtlcAtStake[]) =>
+    [...judge(htlcs, 0n).shares].flatMap(([index, { isRequired }]) => (isRequired ? index : [])).sort();
+
+  it('are those of the HTLCs beyond the limit, counted from the smallest', () => {
+    const small = [htlc(100_000n, anchors(1)), htlc(150_000n, anchors(2))];
+    expect(requiredOf(...small)).toEqual([]);
+    expect(requiredOf(htlc(160_000n, anchors(3), anchors(4)), ...small)).toEqual([3, 4]);
+    expect(requiredOf(...small, htlc(1n, anchors(3)))).toEqual([2]);
+  });
+
+  it('leave the limit to the HTLCs that are worth least for their cost', () => {
+    const cheap = { ...htlc(100_000n, anchors(1)), costFactor: 20_000n };
+    expect(requiredOf(cheap, { ...htlc(200_000n, anchors(2)), costFactor: 200_000n })).toEqual([1]);
+  });
+
+  it('include that of an HTLC above the whole limit, which uses up none of it', () => {
+    expect(requiredOf({ ...htlc(250_001n, anchors(1)), costFactor: 9n }, htlc(250_000n, anchors(2)))).toEqual([1]);
+  });
+
+  it('get funds before a channel with more at stake', () => {
+    const htlcs = [htlc(200_000n, anchors(1)), htlc(120_000n, anchors(2)), htlc(120_000n, anchors(2))];
+    expect(judge(htlcs, 215_060n)).toMatchObject({ isCovered: true, unbackedMsat: 240_000_000n });
+  });
+
+  it('do not depend on the order of HTLCs with the same amount', () => {
+    const payment = { ...htlc(200_000n, anchors(1)), key: '1/0' };
+    const forward = { ...htlc(200_000n, anchors(2), anchors(3)), key: '2/0' };
+    expect(requiredOf(payment, forward)).toEqual(requiredOf(forward, payment));
+  });
+
+  const channels = [30, 30, 483, 30, 114].map((max, channelIndex): ChannelOutputs => ({
+    channelIndex,
+    format: channelIndex < 3 ? 'anchors' : 'zero_fee',
+    outputs: { now: 1, max },
+  }));
+  const entry = (sat: fc.Arbitrary<bigint>) =>
+    fc.record({
+      sat,
+      indexes: fc.uniqueArray(fc.nat(4), { minLength: 1, maxLength: 2 }),
+      later: fc.constantFrom('kept', 'kept', 'removed', 'fulfilled'),
+      place: fc.nat(),
+    });
+  const distinct = fc.uniqueArray(entry(fc.bigInt(354n, 400_000n)), { maxLength: 8, selector: ({ sat }) => sat });
+  const round = fc.array(entry(fc.constantFrom(50_000n, 100_000n, 200_000n)), { maxLength: 8 });
+
+  it.each([
+    ['distinct', distinct],
+    ['equal', round],
+  ])('stay backed whichever HTLCs resolve, and in any order of HTLCs with %s amounts', (_name, entries) => {
+    const htlcOf = (sat: bigint, indexes: number[], id: number) => {
+      const { format, outputs } = channels[indexes[0]!]!;
+      return {
+        ...htlc(sat, ...indexes.map((index) => channels[index]!)),
+        key: `${indexes[0]}/${id}`,
+        costFactor: worstCloseSat(format, outputs!.max, 2_500),
+      };
+    };
+    fc.assert(
+      fc.property(entries, (all) => {
+        const before = all.map(({ sat, indexes }, id) => htlcOf(sat, indexes, id));
+        // The smallest wallet that covers the HTLCs is the hardest case.
+        const required = [...judge(before, 0n).shares.values()].filter(({ isRequired }) => isRequired);
+        const walletSat = required.reduce((sum, { neededSat }) => sum + neededSat, 0n);
+        expect(judge(before, walletSat).isCovered).toBe(true);
+        const after = all
+          .map((each, id) => ({ ...each, id }))
+          .filter(({ later }) => later !== 'removed')
+          .sort((a, b) => a.place - b.place)
+          .map(({ sat, indexes, later, id }) => htlcOf(sat, later === 'fulfilled' ? indexes.slice(0, 1) : indexes, id));
+        const { isCovered, unbackedMsat } = judge(after, walletSat);
+        expect(isCovered).toBe(true);
+        expect(unbackedMsat).toBeLessThanOrEqual(250_000_000n);
+      }),
+      { seed: 92, numRuns: 1_000 },
     );
   });
 });

@@ -352,19 +352,21 @@ describe('the height of the first broadcast', () => {
 // At 10 sat/vB a force close with one HTLC costs 7,800 sat, and each further output 430 sat.
 describe('the wallet', () => {
   const htlc = (sat: bigint, channelIndex: number, max = 11) => ({
+    key: `${channelIndex}/0`,
     amountMsat: sat * 1_000n,
     channels: [{ channelIndex, format: 'anchors' as const, outputs: { now: 1, max } }],
   });
   const judge = (htlcs: ReturnType<typeof htlc>[], amountSat: bigint, maxUnbackedMsat = 0n) =>
     enforcement({ htlcs, utxos: [{ amountSat }], feeratePerKw: 2_500, maxUnbackedMsat });
 
-  it('covers the closes of honest peers to the satoshi', () => {
-    expect([7_799n, 7_800n].map((sat) => judge([htlc(100_000n, 1)], sat).coversUnpadded)).toEqual([false, true]);
+  it('knows what the close of an honest peer costs', () => {
+    const unpaddedSat = (count: number) => judge(Array(count).fill(htlc(100_000n, 1)), 0n).shares.get(1)?.unpaddedSat;
+    expect([1, 2].map(unpaddedSat)).toEqual([7_800n, 9_990n]);
   });
 
-  it('backs a channel that cannot be padded as soon as it has all base fees', () => {
+  it('backs a channel that cannot be padded only after the worst case of a larger one', () => {
     const htlcs = [htlc(200_000n, 1), htlc(100_000n, 2, 1)];
-    expect([15_599n, 15_600n].map((sat) => judge(htlcs, sat).shares.get(2)?.isBacked)).toEqual([false, true]);
+    expect([19_899n, 19_900n].map((sat) => judge(htlcs, sat).shares.get(2)?.isBacked)).toEqual([false, true]);
   });
 
   it.each([
@@ -395,7 +397,7 @@ describe('the wallet', () => {
       [
         [0n, 0n],
         [12_100n, 12_100n],
-        [12_100n, 12_100n],
+        [24_200n, 12_100n],
       ],
     ],
   ])(

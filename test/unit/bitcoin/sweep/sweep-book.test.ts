@@ -295,3 +295,37 @@ describe('the subsidy for closing empty channels', () => {
     expect(allows(1, feeSat, job)).toBe(isAllowed);
   });
 });
+
+describe('the UTXOs of a replaced sweep', () => {
+  function replaced() {
+    const rig = bookWith(sweep);
+    const next = sweepOf([1, 2], [12, 13]);
+    rig.book.make(next, sweep, () => next);
+    return { ...rig, next };
+  }
+  const txidsOf = (book: SweepBook) =>
+    book
+      .replacedInputs()
+      .map(({ txid }) => txid)
+      .sort();
+
+  it('are remembered unless the RBF attempt spends them too, over further attempts and a restart', () => {
+    const { book, restarted, settle, next } = replaced();
+    expect(book.replacedInputs()).toMatchObject([{ txid: utxoOf(11).txid, outputIndex: 0 }]);
+    const last = sweepOf([1, 2], [13]);
+    book.make(last, next, () => last);
+    settle([1, 2], 100);
+    const both = [utxoOf(11).txid, utxoOf(12).txid];
+    expect([book, restarted()].map(txidsOf)).toEqual([both, both]);
+  });
+
+  it('are free once the claim is resolved, and leave the database at the next block', () => {
+    const { book, settle, database } = replaced();
+    const other = sweepOf([3]);
+    book.make(other, undefined, () => other);
+    settle([3], 100);
+    expect(book.replacedInputs()).toEqual([]);
+    settle([3], 101);
+    expect(database.all('SELECT * FROM replaced_inputs')).toEqual([]);
+  });
+});

@@ -22,14 +22,14 @@ const utxo = (number: number, amountSat: bigint, rest: object = {}): Fake => ({
 const sumOf = (utxos: Fake[]): bigint => utxos.reduce((sum, { amountSat }) => sum + amountSat, 0n);
 
 /** The first UTXO is the one that the fee reserve keeps. */
-function spenderOf(confirmed: Fake[], reserveSat = 0n) {
+function spenderOf(confirmed: Fake[], reserveSat = 0n, spendable = confirmed) {
   const without = (taken: Fake[]) => confirmed.filter((each) => !taken.includes(each));
   const spender = new Spender(
     fake({
       signer: signer.onchain,
       store: { tip: () => ({}) },
       reservations: { references: () => ['taken'], reserve() {} },
-      utxos: { confirmed: () => confirmed, ownChange: () => [] },
+      utxos: { confirmed: () => confirmed, spendable: () => spendable, ownChange: () => [] },
       addresses: { next: (chain: 0 | 1) => ({ script: scriptOf(chain, 0), index: 0 }), scriptAt: () => script },
       children: { spendableChange: () => [] },
       reserve: {
@@ -56,6 +56,17 @@ function spenderOf(confirmed: Fake[], reserveSat = 0n) {
 }
 
 describe('a payment of the wallet', () => {
+  it('leaves the UTXOs that only a sweep may spend', () => {
+    const [kept, free] = [utxo(1, 90_000n), utxo(2, 9_000n)];
+    const set = new UtxoSet(fake({}), { sweepsOnly: () => [kept] });
+    set.confirmed = () => [kept, free];
+    const { fund, sendAll } = spenderOf(set.confirmed(), 0n, set.spendable());
+    expect([thrownBy(() => fund([20_000n]))?.code, sendAll().transaction.ins.length]).toEqual([
+      'insufficient_funds',
+      1,
+    ]);
+  });
+
   it('may be as small as the dust limit, and gives equal outputs their own indexes', () => {
     const { fund } = spenderOf([utxo(1, 9_000n)]);
     const { outputIndexes, changeIndex, transaction } = fund([294n, 294n]);

@@ -1,7 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
+import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
-import { FeeReserve } from '../../../../src/lightning/fees/fee-reserve.ts';
+import { FeeReserve, type HtlcRequest } from '../../../../src/lightning/fees/fee-reserve.ts';
 import { allHtlcs, channelOutputs, countOutputs, htlcsAtStake } from '../../../../src/lightning/fees/htlcs-at-stake.ts';
+import { ReserveStore } from '../../../../src/lightning/fees/reserve-store.ts';
 import {
   channelsOf,
   fake,
@@ -21,8 +23,12 @@ const incoming = (amountMsat: bigint, channelIndex = 1) => ({
   valueMsat: amountMsat,
 });
 
+const NOW_MS = 1_000_000;
+const requestOf = (htlcs: object[], more: object = {}) =>
+  fake<HtlcRequest>({ htlcs, purpose: 'invoice', asked: () => [], mayWait: false, ...more });
+
 /** At 10 sat/vB, a force close with one HTLC costs 7,800 sat, and 20,270 sat if the peer pads it to 30 outputs. */
-function reserveOf(all: LiveChannel[], walletSat = 0n, accepted: object[] = [], minReserveSat?: bigint) {
+function reserveOf(all: LiveChannel[], walletSat = 0n, accepted: object[] = [], options: object = {}) {
   const world = { walletSat, changeSat: 0n };
   const { alarms, codes } = notedAlarms();
   const chain = { feeratePerKw: vi.fn(async (_target: number) => 1_000) };
@@ -34,13 +40,14 @@ function reserveOf(all: LiveChannel[], walletSat = 0n, accepted: object[] = [], 
   };
   const reserve: FeeReserve = new FeeReserve(
     fake({
-      channels: channelsOf(all),
+      channels: { ...channelsOf(all), ofPeer: (peer: string) => all.filter(({ nodeId }) => nodeId === peer) },
       accepted: () => accepted,
       wallet: () => wallet,
       chain,
       alarms,
-      maxUnbackedSat: 250_000n,
-      minReserveSat,
+      clock: { now: () => NOW_MS },
+      maxUnbackedSat: () => 250_000n,
+      ...options,
     }),
   );
   return { reserve, world, chain, alarms, codes };
@@ -86,6 +93,7 @@ describe('the HTLCs at stake', () => {
       'normal',
       { now: 5, max: 8 },
     ],
+    ['by max_htlc_outputs', { local: { ...LOCAL, maxHtlcOutputs: 10 } }, 'normal', { now: 5, max: 13 }],
     ['to what there is after a failure', {}, 'failed', { now: 5, max: 5 }],
     ['no more once a commitment is confirmed', { fundingSpend: {} }, 'closing', undefined],
   ])('bound the outputs of a commitment %s', (_name, data, lifecycle, outputs) => {
@@ -130,6 +138,21 @@ describe('the HTLCs at stake', () => {
     expect(htlcsAtStake(channelsOf([channel]), [incoming(354_000n)])).toHaveLength(count);
   });
 
+  it('leave out an incomplete MPP set and a forward that waits', () => {
+    const accepted = [false, true].map((isUndecided) => ({ ...incoming(354_000n), isUndecided }));
+    expect(accepted.map((each) => htlcsAtStake(channelsOf([receiving(354_000n)]), [each]).length)).toEqual([1, 0]);
+  });
+
+  it('have a deadline, which is earlier while an outgoing HTLC is unresolved', () => {
+    const received = { incoming: { ...incoming(354_000n).incoming, cltvExpiry: 700 }, valueMsat: 354_000n };
+    const forward = fake<typeof received>({ ...received, outgoing: { channelIndex: 2, amountMsat: 354_000n } });
+    const channels = channelsOf([receiving(354_000n), fakeChannel({}, { index: 2 })]);
+    expect(htlcsAtStake(channels, [received, forward])).toMatchObject([
+      { key: '1/0', peer: 'peer', costFactor: 20_270n, deadline: 700 },
+      { key: '1/0', peer: 'peer', costFactor: 20_270n, deadline: 696 },
+    ]);
+  });
+
   it('are summed up for each channel that has any', () => {
     const channels = channelsOf([fakeChannel({}, { htlcs }), fakeChannel({}, { index: 2 })]);
     const asked = [1_000_000n, 2_000_000n].map((amountMsat) => ({ channelIndex: 1, amountMsat }));
@@ -166,7 +189,8 @@ describe('the fee reserve', () => {
     [0n, 10_000n],
     [50_000n, 50_000n],
   ])('with channel.fee_reserve_sat = %s is funded from %s sat', (minReserveSat, fundedSat) => {
-    const isFunded = (walletSat: bigint) => reserveOf([fakeChannel()], walletSat, [], minReserveSat).reserve.isFunded();
+    const isFunded = (walletSat: bigint) =>
+      reserveOf([fakeChannel()], walletSat, [], { minReserveSat }).reserve.isFunded();
     expect([0n, fundedSat - 1n, fundedSat].map(isFunded)).toEqual([false, false, true]);
   });
 
@@ -193,45 +217,31 @@ describe('the fee reserve', () => {
     expect(chain.feeratePerKw).not.toHaveBeenCalled();
   });
 
-  it('counts unconfirmed change only if told to', () => {
-    const { reserve, world } = withHtlc(300_000_000n, 0n);
-    world.changeSat = 30_000n;
-    expect([false, true].map((counts) => reserve.proposal([incoming(300_000_000n)], counts).unbackedMsat)).toEqual([
-      300_000_000n,
-      0n,
-    ]);
+  it('keeps its feerate over a restart', async () => {
+    const store = new ReserveStore(openDatabase({ path: ':memory:' }));
+    const started = () => reserveOf([fakeChannel()], 0n, [], { store });
+    const { reserve, chain } = started();
+    expect(reserve.feeratePerKw).toBe(2_500);
+    chain.feeratePerKw.mockResolvedValueOnce(4_000);
+    await reserve.update();
+    expect(started().reserve.feeratePerKw).toBe(8_000);
   });
 
   it('goes on backing a channel when an unbacked one comes to have more at stake', () => {
     const all = [receiving(1_000_000n), receiving(1_000_000n, {}, { index: 2 })];
-    const { reserve } = reserveOf(all, 30_000n);
-    const swapped = [incoming(100_000_000n), incoming(200_000_000n, 2)];
-    reserve.adopt(reserve.proposal([incoming(200_000_000n), incoming(100_000_000n, 2)], false));
-    expect(reserve.enforcement(swapped).unbackedMsat).toBe(200_000_000n);
-    reserve.adopt(undefined);
-    expect(reserve.enforcement(swapped).unbackedMsat).toBe(100_000_000n);
+    const accepted = [incoming(200_000_000n), incoming(120_000_000n, 2), incoming(120_000_000n, 2)];
+    const { shares, unbackedMsat } = reserveOf(all, 30_000n).reserve.enforcement(accepted);
+    expect([shares.get(1)?.isBacked, unbackedMsat]).toEqual([true, 240_000_000n]);
   });
 
-  it.each([
-    ['takes a payment up to the limit without a wallet', 0n, 250_000_000n, false, false, undefined],
-    [
-      'refuses one beyond it',
-      0n,
-      250_000_001n,
-      true,
-      false,
-      /deposit at least 10\u202f680 sat, or raise channel.max_unbacked_sat to 250001$/,
-    ],
-    ['takes one beyond it that adds nothing unbacked', 300_000_000n, 300_000_000n, true, false, undefined],
-    ['forwards if it can pay for honest closes', 0n, 1n, true, true, undefined],
-    ['does not forward otherwise', 0n, 1n, false, true, /in both its channels\)$/],
-  ])('%s', (_name, beforeMsat, unbackedMsat, coversUnpadded, isForward, words) => {
-    const fault = reserveOf([], 10_000n).reserve.fault(
-      () => fake({ unbackedMsat: beforeMsat }),
-      fake({ unbackedMsat, coversUnpadded, neededSat: 20_000n, singlesSat: [] }),
-      isForward,
-    );
-    expect(fault).toEqual(words && expect.stringMatching(words));
+  it('gives a new channel the slots that confirmed funds and change leave after its funding, unless they are set', () => {
+    const { reserve, world } = reserveOf([], 500_000n);
+    world.changeSat = 100_000n;
+    expect([0n, 520_000n].map((spentSat) => reserve.newSlots('anchors', false, spentSat))).toEqual([
+      { maxAcceptedHtlcs: 483 },
+      { maxAcceptedHtlcs: 52 },
+    ]);
+    expect(reserveOf([], 0n, [], { maxAcceptedHtlcs: 483 }).reserve.newSlots('anchors', true)).toBeUndefined();
   });
 
   it.each([
@@ -271,11 +281,19 @@ describe('the fee reserve', () => {
     ]);
   });
 
-  it('expects the worst of a new channel over which an accepted HTLC is to go on', () => {
-    const { reserve } = withHtlc(300_000_000n, 0n);
-    expect([reserve.newChannelSat([{ channelIndex: 1, id: 0n }]), reserve.newChannelSat([])]).toEqual([215_060n, 0n]);
-    expect(reserveOf([fakeChannel()]).reserve.newChannelSat([])).toBe(0n);
-  });
+  it.each([
+    [0n, undefined, 20_270n],
+    [600_000n, undefined, 215_060n],
+    [0n, 483, 215_060n],
+  ])(
+    'expects the worst of a new channel for which a forward waits (%s sat, max_accepted_htlcs %s)',
+    (walletSat, maxAcceptedHtlcs, newSat) => {
+      const waiting = { ...incoming(300_000_000n), isUndecided: true };
+      const { reserve } = reserveOf([receiving(300_000_000n)], walletSat, [waiting], { maxAcceptedHtlcs });
+      expect([reserve.neededSat(), reserve.newChannelSat([])]).toEqual([10_000n, 0n]);
+      expect(10_000n + reserve.newChannelSat([{ channelIndex: 1, id: 0n }])).toBe(20_270n + newSat);
+    },
+  );
 
   // A force close of an empty zero-fee channel weighs 1,889.
   it.each([
@@ -294,6 +312,117 @@ describe('the fee reserve', () => {
       ).toEqual([false, true]);
     },
   );
+});
+
+describe('admitting HTLCs', () => {
+  const refusal = (words: RegExp) => ({ refusal: expect.stringMatching(words) });
+  const admits = (amountMsat: bigint, walletSat: bigint, options = {}) =>
+    reserveOf([receiving(amountMsat)], walletSat, [], options).reserve.admit(requestOf([incoming(amountMsat)]));
+
+  it.each([
+    ['takes a payment up to the limit without a wallet', 250_000_000n, 0n, 'pass'],
+    [
+      'refuses one beyond it',
+      250_000_001n,
+      10_000n,
+      refusal(/deposit at least 10\u202f950 sat, or raise channel.max_unbacked_sat to 250001$/),
+    ],
+    ['takes one beyond it that the wallet backs', 900_000_000n, 20_270n, 'pass'],
+    ['refuses it with one satoshi less', 900_000_000n, 20_269n, refusal(/deposit at least 681 sat/)],
+  ])('%s', (_name, amountMsat, walletSat, answer) => {
+    expect(admits(amountMsat, walletSat)).toEqual(answer);
+  });
+
+  it('takes only dust after a loss, and does not advise a higher limit', () => {
+    expect([353_999n, 354_000n].map((each) => admits(each, 0n, { maxUnbackedSat: () => 0n }))).toEqual([
+      'pass',
+      refusal(/deposit at least [\d\u202f]+ sat$/),
+    ]);
+  });
+
+  it('counts an HTLC once if it is checked again', () => {
+    expect(withHtlc(250_000_000n, 0n).reserve.admit(requestOf([incoming(250_000_000n)]))).toBe('pass');
+  });
+
+  it('judges the parts of a payment together', () => {
+    const parts = [incoming(150_000_000n), incoming(150_000_000n, 2)];
+    const { reserve } = reserveOf([receiving(150_000_000n), receiving(150_000_000n, {}, { index: 2 })]);
+    expect([parts.slice(1), parts].map((each) => reserve.admit(requestOf(each)))).toEqual(['pass', refusal(/300000$/)]);
+  });
+
+  function forwarding(amountMsat: bigint, walletSat: bigint, data: object = {}) {
+    const { reserve, world } = reserveOf([receiving(amountMsat), fakeChannel(data, { index: 2 })], walletSat);
+    const forward = { ...incoming(amountMsat), outgoing: { channelIndex: 2, amountMsat } };
+    return { world, admit: () => reserve.admit(requestOf([forward], { purpose: 'forward' })) };
+  }
+
+  it.each([
+    [100_000_000n, 15_600n, 'pass'],
+    [100_000_000n, 15_599n, refusal(/in both its channels\)$/)],
+    [300_000_000n, 40_970n, 'pass'],
+    [300_000_000n, 40_969n, refusal(/in both its channels\), or raise/)],
+  ])('forwards %s msat only if it can pay for closing both channels (%s sat)', (amountMsat, walletSat, answer) => {
+    expect(forwarding(amountMsat, walletSat).admit()).toEqual(answer);
+  });
+
+  it.each([
+    ['our own unconfirmed', { isOpener: true, ...UNCONFIRMED }, true],
+    ['our own confirmed', { isOpener: true }, false],
+    ["a peer's unconfirmed", UNCONFIRMED, false],
+  ])('counts unconfirmed change or not for a forward over %s channel', (_name, data, counts) => {
+    const { world, admit } = forwarding(300_000_000n, 0n, data);
+    world.changeSat = 50_000n;
+    expect(admit() === 'pass').toBe(counts);
+  });
+
+  it('counts no unconfirmed change for a payment to us', () => {
+    const { reserve, world } = reserveOf([receiving(300_000_000n, { isOpener: true, ...UNCONFIRMED })]);
+    world.changeSat = 50_000n;
+    expect(reserve.admit(requestOf([incoming(300_000_000n)]))).toEqual(refusal(/deposit/));
+  });
+
+  /** The wallet is empty. A peer with 100,000 sat in flight offers a second HTLC. */
+  function beside(earlier: object, amountMsat: bigint, mayWait: boolean, otherPeer = 'peer') {
+    const htlcs = htlcsOf(['received', amountMsat], ['received', 100_000_000n]);
+    const channels = [fakeChannel({}, { htlcs }), fakeChannel({}, { index: 2, nodeId: otherPeer })];
+    const first = { incoming: { channelIndex: 1, id: 1n, amountMsat: 100_000_000n }, valueMsat: 100_000_000n };
+    const all = reserveOf(channels, 0n, [{ ...first, ...earlier }], { minReserveSat: 0n });
+    return { ...all, answer: all.reserve.admit(requestOf([incoming(amountMsat)], { mayWait })) };
+  }
+  const young = { acceptedAtMs: NOW_MS - 89_999 };
+
+  it.each([
+    ['passes if it fits', young, 150_000_000n, true, 'pass'],
+    ['waits for a young HTLC', young, 150_000_001n, true, 'wait'],
+    ['is refused if it may not wait', young, 150_000_001n, false, refusal(/250001$/)],
+    ['does not wait for a held HTLC', { acceptedAtMs: NOW_MS - 90_000 }, 150_000_001n, true, refusal(/250001$/)],
+    ['does not wait for an HTLC of unknown age', {}, 150_000_001n, true, refusal(/250001$/)],
+    ['does not wait if it would not fit alone', young, 250_000_001n, true, refusal(/350001$/)],
+    ['passes beside an incomplete MPP set', { isUndecided: true }, 250_000_000n, false, 'pass'],
+  ])('a second HTLC %s', (_name, earlier, amountMsat, mayWait, answer) => {
+    expect(beside(earlier, amountMsat, mayWait).answer).toEqual(answer);
+  });
+
+  it('keeps a peer to its share if the node has another peer', () => {
+    const answers = [
+      beside({}, 87_500_000n, true, 'other'),
+      beside({}, 87_500_001n, true, 'other'),
+      beside(young, 87_500_001n, true, 'other'),
+    ];
+    expect(answers.map(({ answer }) => answer)).toEqual(['pass', refusal(/its share/), 'wait']);
+  });
+
+  it.each([
+    ['a refusal for the whole wallet', 150_000_001n, false, 'peer', ['fee_reserve_low']],
+    ['waiting', 150_000_001n, true, 'peer', []],
+    ["a refusal for a peer's share", 87_500_001n, false, 'other', []],
+  ])('raises the alarm or not after %s', async (_name, amountMsat, mayWait, otherPeer, expected) => {
+    const { reserve, world, codes } = beside(young, amountMsat, mayWait, otherPeer);
+    // This is enough for the HTLC in flight, so that only the refusal can raise the alarm.
+    world.walletSat = 10_000n;
+    await reserve.update();
+    expect(codes()).toEqual(expected);
+  });
 });
 
 describe('the alarm about the fee reserve', () => {
@@ -326,13 +455,14 @@ describe('the alarm about the fee reserve', () => {
   });
 
   it.each([
-    [49_999n, 144],
-    [50_000n, 0],
+    [20_269n, 144],
+    [20_270n, 0],
   ])(
     'stays mildly for a day after a refused HTLC, unless the wallet has enough by then (%i sat)',
     async (walletSat, expected) => {
-      const { reserve, alarms } = reserveOf([], walletSat);
-      reserve.refused(fake({ neededSat: 50_000n, singlesSat: [] }));
+      const { reserve, alarms, world } = reserveOf([receiving(300_000_000n)]);
+      reserve.admit(requestOf([incoming(300_000_000n)]));
+      world.walletSat = walletSat;
       let blocks = 0;
       for (let each = 0; each < 150; each++)
         blocks += await reserve.update().then(() => alarms.list().filter(({ isMild }) => isMild).length);
@@ -369,15 +499,22 @@ describe('the warning of an invoice', () => {
       const channels = Array.from({ length: count }, (_, index) => receiving(amountMsat, {}, { index }));
       const accepted = channels.map(({ index }) => incoming(amountMsat, index));
       // The wallet can pay for one more claim in any channel, but not in all.
-      const { reserve } = reserveOf(channels, BigInt(count) * 20_270n + 5_000n, accepted);
-      const fault = vi.spyOn(reserve, 'fault');
+      let reads = 0;
+      const utxo = {
+        get amountSat() {
+          reads++;
+          return BigInt(count) * 20_270n + 5_000n;
+        },
+      };
+      const { reserve } = reserveOf(channels, 0n, accepted, { wallet: () => ({ reserve: { utxos: () => [utxo] } }) });
       expect(
         reserve.refusesAny(
           channels.map((channel) => ({ channel, amountMsat })),
           amountMsat,
         ),
       ).toBe(false);
-      return fault.mock.calls.length;
+      // Each try reads the wallet's UTXO.
+      return reads;
     }
     expect(tries(100)).toBe(tries(20));
   });

@@ -26,10 +26,7 @@ function setUp(channels: Fake[], { options, accepted = [], purchases = [], reser
     hasHtlcOutputs: false,
     backsAll: () => true,
     enforcement: () => ({ shares: new Map(), worstSat: 7n }),
-    proposal: () => ({ shares: new Map(), unbackedMsat: 0n }),
-    fault: () => undefined,
-    adopt: vi.fn(),
-    refused: vi.fn(),
+    admit: vi.fn(() => 'pass'),
     ...given,
   });
   const limits = { maxPeerRiskSat: 1_000n, maxRiskSat: 5_000n, maxUnbackedSat: 2_000n };
@@ -45,16 +42,22 @@ function setUp(channels: Fake[], { options, accepted = [], purchases = [], reser
       ...parts,
     },
   );
-  const accepts = (id: number, isForward = false) =>
-    risk.mayAccept(channels[0], channels[0].htlcs.rows()[id].details, isForward);
-  const forwards = (amountMsat: bigint, asked: Fake[] = []) =>
+  const accepts = (id: number, use: Fake = { purpose: 'invoice' }) =>
+    risk.mayAccept(channels[0], channels[0].htlcs.rows()[id].details, use);
+  const forwards = (amountMsat: bigint, asked: Fake[] = [], mayWait?: boolean) =>
     risk.mayForward(
       channels[0],
       fake({ incoming: { channelIndex: 9, id: 0n, amountMsat }, outgoing: { amountMsat } }),
       () => asked,
+      mayWait,
     );
   return { risk, reserve, logger, chain, accepts, forwards };
 }
+const unbacked = {
+  hasHtlcOutputs: true,
+  backsAll: () => false,
+  enforcement: () => ({ shares: new Map([[1, { isBacked: false }]]) }),
+};
 const defaults = { maxPeerRiskSat: undefined, maxRiskSat: undefined };
 
 describe('a received HTLC', () => {
@@ -121,23 +124,35 @@ describe('a received HTLC', () => {
     [1_000_000n, true],
     [1_000_001n, false],
   ])('of %s msat that the wallet cannot back is accepted: %s', (amountMsat, isAccepted) => {
-    const proposal = { shares: new Map([[1, { isBacked: false }]]), unbackedMsat: amountMsat };
-    const given = { hasHtlcOutputs: true, backsAll: () => false, proposal: () => proposal };
-    const { accepts, reserve } = setUp([fakeChannel(1, { rows: received(amountMsat) })], { reserve: given });
+    const { accepts } = setUp([fakeChannel(1, { rows: received(amountMsat) })], { reserve: unbacked });
     expect(accepts(0)).toBe(isAccepted);
-    expect(reserve.adopt.mock.calls).toEqual(isAccepted ? [[proposal]] : []);
-    expect(reserve.refused).not.toHaveBeenCalled();
   });
 
-  it('is refused if the fee reserve falls short, which dust does not need', () => {
-    const given = fake({
-      backsAll: () => false,
-      fault: (_before, _after, isForward) => (isForward ? 'it is short' : undefined),
-    });
-    const { accepts, reserve } = setUp([fakeChannel(1, { rows: received(354_000n, 353_999n) })], { reserve: given });
-    expect([accepts(1, true), accepts(0, true)]).toEqual([true, false]);
-    expect([reserve.refused.mock.calls.length, reserve.adopt.mock.calls.length]).toEqual([1, 0]);
-    expect(accepts(0, false)).toBe(true);
+  it('does not count as unbacked while its MPP set is incomplete, or while it waits as a forward', () => {
+    const channels = [fakeChannel(1, { rows: received(1_000_001n) })];
+    expect(setUp(channels, { reserve: unbacked }).accepts(0, { purpose: 'invoice', isUndecided: true })).toBe(true);
+    const answers = ['wait', 'pass'].map((answer) =>
+      setUp(channels, { reserve: { ...unbacked, admit: () => answer } }).accepts(0, { purpose: 'forward' }),
+    );
+    expect(answers).toEqual([true, false]);
+  });
+
+  it('is refused if the fee reserve falls short, and the log says why', () => {
+    const reserve = { admit: () => ({ refusal: 'it is short' }) };
+    const { accepts, logger } = setUp([fakeChannel(1, { rows: received(354_000n) })], { reserve });
+    expect([accepts(0), logger.lines]).toEqual([false, [expect.stringContaining('it is short')]]);
+  });
+
+  const earlierParts = [taken(2, 5, 400_000n).incoming];
+  it.each<Fake[]>([
+    ['a payment', { purpose: 'spontaneous' }, [taken(1, 0, 354_000n)], false],
+    ['a forward, which may wait', { purpose: 'forward' }, [taken(1, 0, 354_000n)], true],
+    ['no part of an incomplete set', { purpose: 'invoice', earlierParts, isUndecided: true }, [], false],
+    ['all parts of a set', { purpose: 'invoice', earlierParts }, [taken(2, 5, 400_000n), taken(1, 0, 354_000n)], false],
+  ])('asks the fee reserve about %s', (_, use, htlcs, mayWait) => {
+    const { accepts, reserve } = setUp([fakeChannel(1, { rows: received(354_000n) })]);
+    accepts(0, use);
+    expect(reserve.admit.mock.calls).toMatchObject([[{ htlcs, purpose: use.purpose, mayWait }]]);
   });
 
   it('is refused beyond the limit of a splice', () => {
@@ -154,23 +169,14 @@ describe('a received HTLC', () => {
   });
 
   it.each<Fake[]>([
-    ['fits only alone', 354_000n, false, 1, true],
-    ['fits beside the others', 354_000n, false, 2, false],
-    ['does not fit alone', 354_000n, false, 0, false],
-    ['is dust', 353_999n, false, 1, false],
-    ['is backed anyway', 354_000n, true, 1, false],
-  ])(
-    'may wait for the fee reserve only if others crowd it out: it %s',
-    (_, amountMsat, backsAll, room, isCrowdedOut) => {
-      const reserve = fake({
-        backsAll: () => backsAll,
-        proposal: (htlcs, countsChange) => (countsChange ? [] : htlcs),
-        fault: (_before, htlcs, isForward) => (htlcs.length > room || isForward ? 'short' : undefined),
-      });
-      const { risk } = setUp([], { reserve, accepted: [taken(1, 5, 400_000n)] });
-      expect(risk.isCrowdedOut(fakeChannel(1), fake({ id: 0n, amountMsat }))).toBe(isCrowdedOut);
-    },
-  );
+    ['wait', true],
+    ['pass', false],
+    [{ refusal: 'it is short' }, false],
+  ])('is crowded out only if the fee reserve says that it may wait: %j', (answer, isCrowdedOut) => {
+    const { risk } = setUp([], { reserve: fake({ admit: ({ mayWait }) => mayWait && answer }) });
+    const htlc = fake({ id: 0n, amountMsat: 354_000n });
+    expect(risk.isCrowdedOut(fakeChannel(1), htlc, { purpose: 'invoice' })).toBe(isCrowdedOut);
+  });
 });
 
 describe('a channel whose commitment the backend cannot relay', () => {
@@ -228,22 +234,15 @@ describe('a forward', () => {
   });
 
   it.each<Fake[]>([
-    [true, false, true],
-    [true, true, false],
-    [false, false, false],
-  ])(
-    'may count on the change of our own unconfirmed funding transaction (opener %s, confirmed %s)',
-    (isOpener, isConfirmed, countsChange) => {
-      const given = { backsAll: () => false, proposal: vi.fn(() => ({ shares: new Map() })), fault: vi.fn() };
-      const { forwards, accepts, reserve } = setUp(
-        [fakeChannel(1, { isConfirmed, data: { isOpener }, rows: received(600_000n) })],
-        { reserve: given },
-      );
-      expect([forwards(600_000n), forwards(400_000n), accepts(0)]).toEqual([true, true, true]);
-      expect(reserve.proposal.mock.calls.map((call: Fake) => call[1])).toEqual([countsChange, countsChange, false]);
-      expect(reserve.fault.mock.calls.map((call: Fake) => call[2])).toEqual([true, true, false]);
-    },
-  );
+    ['pass', false, true],
+    ['wait', true, 'wait'],
+    [{ refusal: 'it is short' }, true, false],
+  ])('follows the fee reserve, which sees both of its channels: %j', (answer, mayWait, expected) => {
+    const { forwards, reserve } = setUp([fakeChannel(1)], { reserve: { admit: vi.fn(() => answer) } });
+    expect(forwards(600_000n, [], mayWait)).toBe(expected);
+    const htlcs = [{ incoming: { channelIndex: 9 }, valueMsat: 600_000n, outgoing: { channelIndex: 1 } }];
+    expect(reserve.admit.mock.calls).toMatchObject([[{ htlcs, purpose: 'forward', mayWait }]]);
+  });
 });
 
 describe('the account of money at risk', () => {
