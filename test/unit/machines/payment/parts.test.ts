@@ -77,9 +77,16 @@ describe('a payment', () => {
 
   it.each([
     ['routing', { type: 'noRoute', failure, mayWait: true }],
-    ['routing', { type: 'channelFull' }],
     ['queued', { type: 'giveUp' }],
   ])('that finds no way on fails only after its parts in flight: %s, %j', (state, event) => {
     expect(step(state, [first], event)).toMatchObject({ state: 'failing', effects: [] });
+  });
+
+  it('waits for a full channel although a part is in flight', () => {
+    const channel = { shortChannelId: 1n, slot: 'output' };
+    expect(step('routing', [first], { type: 'channelFull', ...channel })).toMatchObject({
+      state: 'queued',
+      effects: [{ type: 'awaitChannel', ...channel }],
+    });
   });
 });

@@ -20,8 +20,8 @@ const typeWith = (name: string) =>
 function commonParts(list: Fake[] = []) {
   const [clock, turn] = [new VirtualClock(), fakeTurn()];
   const created: Fake[] = [];
-  const create = (terms: Fake) => {
-    created.push(terms);
+  const create = (terms: Fake, slots: Fake) => {
+    created.push({ ...terms, slots });
     list.push(
       fakeChannel(list.length, {
         nodeId: hexOf(terms.remoteNodeId),
@@ -168,7 +168,9 @@ describe('an opening of our own', () => {
     const peers = { isUp: () => true, canFundTogether: () => dual, fundsTogether: () => link.isDual, renegotiate };
     const fund = vi.fn();
     const opener = new ChannelOpener({ ...parts, peers, fund, needsChange: () => false, ...given });
-    const asked = requests.map((each) => fake({ nodeId: peer, pushMsat: 0n, feeratePerKw: 1_000, ...each }));
+    const asked = requests.map((each) =>
+      fake({ nodeId: peer, amountSat: 100_000n, pushMsat: 0n, feeratePerKw: 1_000, ...each }),
+    );
     const outcome = { text: 'pending' };
     void opener.open(asked, outside).then(
       () => (outcome.text = 'opened'),
@@ -205,6 +207,12 @@ describe('an opening of our own', () => {
       expect([created[0].isDualFunded, renegotiate.mock.calls.length]).toEqual([isDualFunded, Number(isDualFunded)]);
     },
   );
+
+  it('gets the HTLC slots that the wallet can back after it has funded the whole batch', async () => {
+    const { created } = await begun([{}, { amountSat: 50_000n }], { slotsFor: (...asked: unknown[]) => asked });
+    const slots = [peer, 'anchors', 150_000n];
+    expect(created.map((each: Fake) => each.slots)).toEqual([slots, slots]);
+  });
 
   it('waits for the earlier one with a peer that has both protocols', async () => {
     const { opener, asked, created, become } = await begun([{}], { dual: true });

@@ -31,7 +31,15 @@ function setUp(slots = 483) {
     isDisabled: false,
     isUsable: true,
   }));
-  const world = fake({ paused: [], awaited: [], barred: [], offered: [], mustRejectHtlc: false });
+  const world = fake({
+    paused: [],
+    awaited: [],
+    barred: [],
+    offered: [],
+    mustRejectHtlc: false,
+    free: {},
+    lacksReserve: false,
+  });
   const [done, notices]: [string[], Fake[]] = [[], []];
   const store = fakeRows(({ data }) => htlcKey(data.incoming));
   store.live = () => store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded');
@@ -70,9 +78,11 @@ function setUp(slots = 483) {
         peerOf: (index) => channels[index - 1]?.peer,
         hasRouteBlinding: () => true,
         isPaused: (index) => world.paused.includes(index),
-        mayForward: (index) => !world.barred.includes(index),
-        mustRejectHtlc: (_index, _htlc, isForward) => isForward && world.mustRejectHtlc,
-        slots: () => slots,
+        mayForward: (index, _forward, _asked, mayWait) =>
+          world.lacksReserve ? mayWait === true && 'wait' : !world.barred.includes(index),
+        mustRejectHtlc: (_index, _htlc, { purpose }) => purpose === 'forward' && world.mustRejectHtlc,
+        slotKind: () => 'any',
+        slots: (index) => ({ total: slots, free: world.free[index] ?? slots }),
         freeMsat: () => 10n ** 9n,
         channelUpdate: () => filled(0, 0),
         offeredHtlcs: () => world.offered,
@@ -169,7 +179,7 @@ describe('a forward', () => {
       undefined,
       ['offered'],
     ]);
-    expect([circuits.queue.lanes.of('up', 2).count, circuits.failed(outgoing(0), failed), commit()]).toEqual([
+    expect([circuits.queue.lanes.of('up', 2, 100_000n).count, circuits.failed(outgoing(0), failed), commit()]).toEqual([
       1,
       true,
       ['pass failure 0'],
@@ -262,6 +272,18 @@ describe('a forward', () => {
       [0n, 100_000n, 0n],
       [1n, 100_000n, undefined],
       [7n, 5n, undefined],
+    ]);
+  });
+
+  it('stays at stake while it settles, like the parts of a complete MPP set', () => {
+    const { circuits, forwarded } = setUp();
+    forwarded(0);
+    circuits.fulfilled(outgoing(0), preimage);
+    const invoices = ['collecting', 'settled'].map((state) => fake({ actor: { state, data: { parts: [{}] } } }));
+    expect(acceptedHtlcs(circuits.live.values(), invoices).map(({ isUndecided }) => isUndecided)).toEqual([
+      false,
+      true,
+      false,
     ]);
   });
 });
@@ -358,18 +380,94 @@ describe('a forward that has to wait', () => {
     expect([told(), circuits.laneCounts.heldMsat]).toEqual([['failing'], 100_000n]);
     circuits.refused('forward/1/2');
     commit();
-    expect([told(), circuits.queue.lanes.of('up', 2).amountMsat]).toEqual([['failing', 'jamOver'], 0n]);
+    expect([told(), circuits.queue.lanes.of('up', 2, 100_000n).amountMsat]).toEqual([['failing', 'jamOver'], 0n]);
   });
 
   it('counts in the share of the channel that it really takes', () => {
     const { circuits, offer } = setUp();
     circuits.forward(requestOf(0));
     circuits.refused('forward/1/0');
-    const counts = () => [2, 3].map((index) => circuits.queue.lanes.of('up', index).count);
+    const counts = () => [2, 3].map((index) => circuits.queue.lanes.of('up', index, 100_000n).count);
     expect(counts()).toEqual([0, 1]);
     offer(0);
     circuits.failed(outgoing(0, 3), failed);
     expect(counts()).toEqual([0, 0]);
+  });
+});
+
+describe('a forward to a full channel, or beyond the fee reserve,', () => {
+  const failure = 'fail 0 temporary_channel_failure';
+  function blocked(world: object, ids = [0]) {
+    const all = setUp();
+    all.channels.pop();
+    Object.assign(all.world, world);
+    for (const id of ids) all.circuits.forward(requestOf(id));
+    const nextTurn = () => {
+      all.circuits.queue.continuePaused();
+      return all.commit();
+    };
+    return { ...all, nextTurn };
+  }
+
+  it.each([{ free: { 2: 0 } }, { lacksReserve: true }])(
+    'waits, and goes on in order when there is room: %j',
+    (given) => {
+      const { circuits, world, nextTurn, clock } = blocked(given, [0, 1]);
+      expect([nextTurn(), nextTurn(), circuits.laneCounts.waiting]).toEqual([[], [], 2]);
+      Object.assign(world, { free: {}, lacksReserve: false });
+      expect([nextTurn(), circuits.queue.waitsForPause, clock.pending]).toEqual([
+        ['offer 0 to 2', 'offer 1 to 2'],
+        false,
+        0,
+      ]);
+    },
+  );
+
+  it('is not at stake while it waits', () => {
+    const { circuits, world, nextTurn } = blocked({ lacksReserve: true });
+    const accepted = () => acceptedHtlcs(circuits.live.values(), []);
+    expect(accepted()).toMatchObject([{ isUndecided: true, acceptedAtMs: 1_000 }]);
+    world.lacksReserve = false;
+    nextTurn();
+    expect(accepted().map(({ isUndecided }) => isUndecided === true)).toEqual([false]);
+  });
+
+  it('counts the slots that other forwards have asked for in this turn', () => {
+    const { circuits, commit } = blocked({ free: { 2: 2 } }, [0, 1, 2]);
+    expect([commit(), circuits.laneCounts.waiting]).toEqual([['offer 0 to 2', 'offer 1 to 2'], 1]);
+  });
+
+  it('takes a parallel channel that has a free slot', () => {
+    const { circuits, commit, world } = setUp();
+    world.free = { 2: 0 };
+    circuits.forward(requestOf(0));
+    expect(commit()).toEqual(['offer 0 to 3']);
+  });
+
+  it('waits for the same channel if a payment of ours has taken the last slot', () => {
+    const { circuits, world, nextTurn } = blocked({});
+    world.free = { 2: 0 };
+    circuits.refused('forward/1/0');
+    expect([nextTurn(), circuits.laneCounts.waiting]).toEqual([['offer 0 to 2'], 1]);
+    world.free = {};
+    expect(nextTurn()).toEqual(['offer 0 to 2']);
+  });
+
+  it('fails after 30 seconds without a free slot', () => {
+    const { circuits, clock, nextTurn } = blocked({ free: { 2: 0 } });
+    clock.advance(29_999);
+    expect(nextTurn()).toEqual([]);
+    clock.advance(1);
+    circuits.refused('forward/1/0');
+    expect(nextTurn()).toEqual(['offer 0 to 2', failure]);
+  });
+
+  it('fails after 30 seconds without room in the fee reserve', () => {
+    const { clock, nextTurn } = blocked({ lacksReserve: true });
+    clock.advance(29_999);
+    expect(nextTurn()).toEqual([]);
+    clock.advance(1);
+    expect(nextTurn()).toEqual([failure]);
   });
 });
 

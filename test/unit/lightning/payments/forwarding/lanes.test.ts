@@ -6,15 +6,20 @@ import { Lanes, type LaneForward } from '../../../../../src/lightning/payments/f
 import { fake, filled, type Fake } from '../../../../harness/fakes.ts';
 
 describe("a peer's forwards over one channel", () => {
-  function lanesOf() {
+  /** The channel has 4 slots, and 2 of them for HTLCs from 1,000 msat on. */
+  function lanesOf(free = 4) {
     const [clock, published] = [new VirtualClock(), [] as string[]];
     const lanes = new Lanes<LaneForward>({
       peerShares: { ...DEFAULT_PEER_SHARES, heldSeconds: 10 },
-      directory: { slots: () => 4, freeMsat: () => 1_000_000n },
+      directory: {
+        slots: (_index, kind) => ({ total: kind === 'any' ? 4 : 2, free }),
+        slotKind: (_index, amountMsat) => (amountMsat < 1_000n ? 'any' : 'output'),
+        freeMsat: () => 1_000_000n,
+      },
       clock,
       publish: ({ type }) => void published.push(type),
     });
-    const lane = lanes.of('peer', 1);
+    const lane = lanes.of('peer', 1, 1n);
     const add = (amountMsat: bigint, place: 'passing' | 'waiting' = 'passing', to = lane) => {
       const forward = { createdAtMs: clock.now(), amountMsat };
       lanes.move(to, forward, undefined, place);
@@ -62,7 +67,7 @@ describe("a peer's forwards over one channel", () => {
   it("get less room beside other peers' forwards, and all of it again when those are gone", () => {
     const { lanes, add } = lanesOf();
     const passes = () => {
-      const lane = lanes.of('peer', 1);
+      const lane = lanes.of('peer', 1, 1n);
       const added: LaneForward[] = [];
       while (added.length < 9 && lanes.admission(lane, { createdAtMs: 0, amountMsat: 1n }) === 'pass')
         added.push(add(1n, 'passing', lane));
@@ -70,12 +75,37 @@ describe("a peer's forwards over one channel", () => {
       return added.length;
     };
     const alone = passes();
-    for (const channelIndex of [2, 2, 2]) add(1n, 'passing', lanes.of('other', channelIndex));
+    for (const channelIndex of [2, 2, 2]) add(1n, 'passing', lanes.of('other', channelIndex, 1n));
     expect(passes()).toBe(alone);
-    for (const channelIndex of [1, 1, 1]) add(1n, 'passing', lanes.of('other', channelIndex));
+    for (const channelIndex of [1, 1, 1]) add(1n, 'passing', lanes.of('other', channelIndex, 1n));
     expect(passes()).toBeLessThan(alone);
     lanes.clear();
-    expect([passes(), lanes.of('other', 1).count]).toEqual([alone, 0]);
+    expect([passes(), lanes.of('other', 1, 1n).count]).toEqual([alone, 0]);
+  });
+
+  it('have one share for HTLCs with an output, and another for dust', () => {
+    const { lanes, lane, add } = lanesOf();
+    const outputs = lanes.of('peer', 1, 1_000n);
+    add(1_000n, 'passing', outputs);
+    const next = { createdAtMs: 0, amountMsat: 1n };
+    expect([lanes.admission(outputs, next), lanes.admission(lane, next), lane.count]).toEqual(['wait', 'pass', 0]);
+  });
+
+  it('await a slot once the free ones are asked for', () => {
+    const { lanes, lane } = lanesOf(2);
+    expect([1, 2].map((numAsked) => lanes.awaitsSlot(lane, numAsked))).toEqual([false, true]);
+  });
+
+  it('await no slot if held forwards of any peers have them all', () => {
+    const { lanes, clock, add } = lanesOf(0);
+    const awaits = () => lanes.awaitsSlot(lanes.of('third', 1, 1_000n), 0);
+    for (const peer of ['peer', 'other']) {
+      add(1_000n, 'passing', lanes.of(peer, 1, 1_000n));
+      clock.advance(9_999);
+    }
+    expect(awaits()).toBe(true);
+    clock.advance(1);
+    expect(awaits()).toBe(false);
   });
 });
 

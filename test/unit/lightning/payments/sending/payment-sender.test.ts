@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RunnelError } from '../../../../../protocols/errors.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { Tasks } from '../../../../../src/common/runtime/tasks.ts';
@@ -26,14 +26,16 @@ const noRoute = (reason = 'disconnected', ruledOut = {}) => ({
   message: '',
   ruledOut: { local_balance: 0, local_offline: 0, local_htlc_limits: 0, ...ruledOut },
 });
+const slotKind = (_channel: bigint, amountMsat: bigint) => (amountMsat < 354_000n ? 'any' : 'output');
 const htlc = (id: number) => ({ channelIndex: 1, id: BigInt(id) });
-const planOf = (seed: number) =>
-  planKeysend({ nodeId: peer, amountMsat: 1_000n }, () => filled(seed), { nowMs: 0, blockHeight: 500 });
+const planOf = (seed: number, amountMsat = 1_000n) =>
+  planKeysend({ nodeId: peer, amountMsat }, () => filled(seed), { nowMs: 0, blockHeight: 500 });
 
 function setUp() {
   const [clock, turn] = [new VirtualClock(), fakeTurn()];
   const world = fake({
     full: [],
+    fullOfOutputs: [],
     offered: [],
     isPaused: false,
     isGraphLoading: false,
@@ -74,7 +76,8 @@ function setUp() {
       isChainOld: () => false,
       channels: () => [],
       numUsable: () => 0,
-      fullChannels: () => world.full,
+      fullChannels: (slot) => (slot === 'any' ? world.full : [...world.full, ...world.fullOfOutputs]),
+      slotKind,
       isPaused: () => world.isPaused,
       byShortChannelId: (id) => (id === 1n ? { channelIndex: 1 } : undefined),
       offeredHtlcs: () => world.offered,
@@ -288,7 +291,66 @@ describe('a payment that waits', () => {
     expect(offers).toHaveLength(1);
   });
 
-  it('is one of at most 5,000, and waits longer for the graph the more do, but not beyond its deadline', () => {
+  it('for an output slot holds up later payments with an output, but no dust', () => {
+    const { payments, pay, offers, world } = setUp();
+    const payOver = (seed: number, amountMsat: bigint) => {
+      world.result = found(routeOver(1n, amountMsat));
+      pay(seed, planOf(seed, amountMsat));
+    };
+    const sent = () => offers.splice(0).map(({ paymentHash }) => paymentHash);
+    world.fullOfOutputs = [1n];
+    payOver(1, 354_000n);
+    payOver(2, 353_999n);
+    expect([payments.hasQueued, payments.continueQueued(), sent()]).toEqual([true, false, [planOf(2).paymentHash]]);
+    world.fullOfOutputs = [];
+    payOver(3, 354_000n);
+    expect(sent()).toEqual([]);
+    while (payments.continueQueued());
+    expect(sent()).toEqual([planOf(1).paymentHash, planOf(3).paymentHash]);
+  });
+
+  it('is in the queue of its kind of slot until it is taken, dropped or late', () => {
+    const [clock, onTimeUp] = [new VirtualClock(), vi.fn()];
+    const queue = new PaymentQueue(new Tasks(clock), onTimeUp);
+    const [first, dust, dropped, late] = ['a', 'b', 'c', 'd'].map((key) =>
+      fake({ key, actor: { data: { deadlineMs: 9 } } }),
+    );
+    for (const each of [first, dropped, late]) queue.add(1n, each, 'output');
+    queue.add(1n, dust, 'any');
+    const take = () => queue.takeNext((slot) => (slot === 'output' ? [1n] : []));
+    expect([queue.size, take(), take(), queue.channels('any'), queue.channels('output')]).toEqual([
+      4,
+      dust,
+      undefined,
+      [],
+      [1n],
+    ]);
+    queue.drop(dropped);
+    expect([queue.takeNext(() => []), queue.size]).toEqual([first, 1]);
+    clock.advance(9);
+    expect([onTimeUp.mock.calls, queue.size]).toEqual([[[late, 1n]], 0]);
+    queue.add(1n, first, 'output');
+    queue.clear();
+    expect([queue.size, clock.pending]).toEqual([0, 0]);
+  });
+
+  it('is one of at most 5,000', () => {
+    const { payments, pay, world, commit, rowOf } = setUp();
+    world.full = [1n];
+    const size = vi.spyOn(PaymentQueue.prototype, 'size', 'get');
+    onTestFinished(() => size.mockRestore());
+    for (const [seed, queued] of [
+      [1, 4_999],
+      [2, 5_000],
+    ] as const) {
+      size.mockReturnValue(queued);
+      pay(seed);
+    }
+    commit();
+    expect([payments.size, rowOf(2).state]).toEqual([1, 'failed']);
+  });
+
+  it('waits longer for the graph the more do, but not beyond its deadline', () => {
     const clock = new VirtualClock();
     const queue = new PaymentQueue(new Tasks(clock), vi.fn());
     const payment = (key: number, deadlineMs = 60_000) => fake({ key: String(key), actor: { data: { deadlineMs } } });
@@ -297,19 +359,19 @@ describe('a payment that waits', () => {
       queue.addForGraph(payment(key, key === 7 ? 1_300 : 60_000), 0, () => searchedAt.push(clock.now()));
     clock.advance(2_000);
     expect(searchedAt).toEqual([1_000, 1_000, 1_000, 1_000, 1_000, 1_200, 1_300]);
-    for (let key = 1; key < 5_000; key++) queue.add(BigInt(key % 2), payment(key));
-    expect(queue.hasRoom).toBe(true);
-    queue.add(0n, payment(0));
-    expect(queue.hasRoom).toBe(false);
   });
 });
 
 describe('the search for routes', () => {
-  function search(results: Fake[], { full = [], usable = 1, request, parts = [], hops, ...sources }: Fake = {}) {
+  function search(
+    results: Fake[],
+    { full = [], fullOfOutputs = [], usable = 1, request, parts = [], hops, ...sources }: Fake = {},
+  ) {
     const findParts = vi.fn((_request: Fake, _maxParts: number) => results.shift() ?? found(routeOver(9n)));
     const directory = {
       blockHeight: () => 500,
       numUsable: () => usable,
+      slotKind,
       channels: () => Array.from({ length: usable }, () => ({ isUsable: true })),
     };
     const payment = {
@@ -324,7 +386,7 @@ describe('the search for routes', () => {
         ...sources,
       },
       fake(payment),
-      full,
+      (slot) => (slot === 'any' ? full : [...full, ...fullOfOutputs]),
       { exclusionsOf: () => [], avoidedIn: () => [], ...hops },
     );
     return { event: fake(event), calls: findParts.mock.calls };
@@ -373,6 +435,16 @@ describe('the search for routes', () => {
     expect(search([over(), noRoute()], { full: [1n], usable: 2 }).event.type).toBe('channelFull');
     const { event, calls } = search([over()], { full: [1n], usable: 2 });
     expect([event.routes, calls[1]?.[0].exclude.channels]).toEqual([[routeOver(9n)], [1n]]);
+  });
+
+  it('waits for the kind of slot that a part needs, also if the second search ends in a full channel', () => {
+    const [dust, large] = [found(routeOver(1n, 353_999n)), found(routeOver(1n, 354_000n))];
+    expect([dust, large].map((each) => search([each], { fullOfOutputs: [1n] }).event)).toMatchObject([
+      { type: 'routesFound' },
+      { type: 'channelFull', shortChannelId: 1n, slot: 'output' },
+    ]);
+    const { event } = search([dust, found(routeOver(2n, 354_000n))], { full: [1n], fullOfOutputs: [2n], usable: 2 });
+    expect(event).toEqual({ type: 'channelFull', shortChannelId: 1n, slot: 'any' });
   });
 
   it('looks past at most ten parallel channels of a busy hop', () => {

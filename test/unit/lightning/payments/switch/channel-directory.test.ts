@@ -87,7 +87,7 @@ describe('a channel, as payments see it,', () => {
       usable: isUsable,
       disabled: isDisabled,
       paused: directory.isPaused(1),
-      full: directory.fullChannels().includes(1n),
+      full: directory.fullChannels('any').includes(1n),
       announces: announceUnusable.mock.calls.length > 0,
     };
     expect(
@@ -99,7 +99,9 @@ describe('a channel, as payments see it,', () => {
 
   it('is unusable while it is frozen, and full while the chain is old', () => {
     expect(setUp([channelOf(1)], { isFrozen: true }).directory.byShortChannelId(1n)?.isUsable).toBe(false);
-    expect(setUp([channelOf(1), channelOf(2, offline)], { isChainOld: true }).directory.fullChannels()).toEqual([1n]);
+    expect(setUp([channelOf(1), channelOf(2, offline)], { isChainOld: true }).directory.fullChannels('any')).toEqual([
+      1n,
+    ]);
   });
 
   it('is listed once it is confirmed or ready, and can receive only while it is open and funded', () => {
@@ -147,7 +149,27 @@ describe('a channel, as payments see it,', () => {
     ]).toEqual([[2, 1], 2n, undefined]);
   });
 
+  it("has separate slots for HTLCs from the peer's dust limit on, if the peer limits those", () => {
+    const remote = { ...side, dustLimitSatoshis: 546n, maxAcceptedHtlcs: 5, maxHtlcOutputs: 1 };
+    const rows = [htlcRow('offered', 0, 546_000n), htlcRow('offered', 1, 545_999n)];
+    const { directory } = setUp([channelOf(1, { data: { remote }, rows }), channelOf(2)]);
+    const kinds = [
+      directory.slotKind(1, 545_999n),
+      directory.slotKind(1, 546_000n),
+      directory.slotKind(1n, 546_000n),
+      directory.slotKind(2, 546_000n),
+    ];
+    expect(kinds).toEqual(['any', 'output', 'output', 'any']);
+    expect(
+      (['any', 'output'] as const).map((kind) => [directory.slots(1, kind), directory.fullChannels(kind)]),
+    ).toEqual([
+      [{ total: 5, free: 3 }, []],
+      [{ total: 1, free: 0 }, [1n]],
+    ]);
+  });
+
   const received = htlcRow('received', 0, 300_000n);
+  const use = { purpose: 'invoice' } as const;
   it.each<Fake[]>([
     ['nothing speaks against it', {}, {}, false],
     ['the chain is old', {}, { isChainOld: true }, true],
@@ -157,11 +179,7 @@ describe('a channel, as payments see it,', () => {
     ['too much money is at risk', {}, { mayAccept: false }, true],
   ])('refuses a received HTLC or not, when %s', (_, channel, world, mustRejectHtlc) => {
     expect(
-      setUp([channelOf(1, { rows: [received], ...channel })], world).directory.mustRejectHtlc(
-        1,
-        received.details,
-        false,
-      ),
+      setUp([channelOf(1, { rows: [received], ...channel })], world).directory.mustRejectHtlc(1, received.details, use),
     ).toBe(mustRejectHtlc);
   });
 
@@ -171,12 +189,15 @@ describe('a channel, as payments see it,', () => {
       { mayAccept: false },
     );
     expect([
-      directory.slots(9),
+      directory.slots(9, 'any'),
       directory.freeMsat(9),
       directory.lossOf({ channelIndex: 9, id: 0n }),
       directory.channelUpdate(9, 9n).length,
-    ]).toEqual([0, 0n, 'confirmed', 0]);
-    expect([1, 2].map((index) => directory.isCrowdedOut(index, received.details))).toEqual([true, false]);
+    ]).toEqual([{ total: 0, free: 0 }, 0n, 'confirmed', 0]);
+    expect([1, 2].map((index) => directory.isCrowdedOut(index, received.details, use, () => []))).toEqual([
+      true,
+      false,
+    ]);
     expect([1, 9].map((index) => directory.mayForward(index, fake({}), () => []))).toEqual([false, true]);
     expect(directory.offeredHtlcs(1).map(({ id }) => id)).toEqual([4n]);
   });

@@ -31,6 +31,7 @@ function setUp(given: Fake = {}) {
       signer,
       clock,
       currentTurn: turn,
+      refusesSpontaneous: world.refusesSpontaneous,
       async command(work) {
         if (world.discards-- > 0) throw new Error('discarded');
         work();
@@ -42,7 +43,11 @@ function setUp(given: Fake = {}) {
         forward: () => note('forward'),
         held: { wants: () => world.isReserved },
       },
-      invoices: { received: knows('invoices'), arrived: () => note('invoice') },
+      invoices: {
+        received: knows('invoices'),
+        arrived: () => note('invoice'),
+        useOf: () => ({ purpose: world.purpose ?? 'invoice' }),
+      },
       parts: { admitsReturn: () => true },
       maskedFailures: { has: knows('maskedFailures') },
       interceptor: {
@@ -60,7 +65,8 @@ function setUp(given: Fake = {}) {
       directory: {
         blockHeight: () => 500,
         isCrowdedOut: () => world.isCrowdedOut,
-        mustRejectHtlc: (_index, _htlc, isForward) => world.unwelcome === (isForward ? 'forward' : 'payment'),
+        mustRejectHtlc: (_index, _htlc, { purpose }) =>
+          world.unwelcome === (purpose === 'forward' ? 'forward' : 'payment'),
         byShortChannelId: () => (world.hasChannel ? {} : undefined),
         channelUpdate: () => filled(0, 0),
       },
@@ -89,6 +95,9 @@ describe('a received HTLC', () => {
     [{ isPayable: false }, [unknown], [unknown]],
     [{ isKept: true }, [unknown], ['temporary_channel_failure']],
     [{ isCrowdedOut: true }, [], ['forward']],
+    [{ purpose: 'spontaneous' }, ['invoice'], ['forward']],
+    [{ refusesSpontaneous: true }, ['invoice'], ['forward']],
+    [{ refusesSpontaneous: true, purpose: 'spontaneous' }, [unknown], ['forward']],
   ])('is taken once or failed, as a payment and as a forward: %j', async (world, asPayment, asForward) => {
     expect([await setUp(world).receive(payment), await setUp(world).receive(forward)]).toEqual([asPayment, asForward]);
   });
