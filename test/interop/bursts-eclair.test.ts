@@ -1,4 +1,4 @@
-import { burstFlows, RESERVE_SAT } from '../harness/foreign/burst-flows.ts';
+import { burstFlows, FULL_RESERVE_SAT, RESERVE_SAT } from '../harness/foreign/burst-flows.ts';
 import { eclair } from '../harness/foreign/programs.ts';
 
 /** By default eclair has at most 30 HTLCs in flight in each direction. */
@@ -12,3 +12,5 @@ burstFlows(eclair, {
   foreignArgs: [slots(114), '-Declair.features.zero_fee_commitments=optional'],
   runnelFlags: ['--channel-zero-fee'],
 });
+
+burstFlows(eclair, { channelType: 'option_anchors', walletsSat: [FULL_RESERVE_SAT], foreignArgs: [slots(483)] });

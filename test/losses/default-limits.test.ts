@@ -1,4 +1,4 @@
-/** The figures of security.md for dust and for a node that is offline, at the default settings. */
+/** The figures of losses.md for dust and for a node that is offline, at the default settings. */
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../machines/channel/policy.ts';

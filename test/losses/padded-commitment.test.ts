@@ -1,4 +1,4 @@
-/** The rows of security.md about a peer that pads our commitment, pins its own, or fills our wallet with small UTXOs. */
+/** The rows of losses.md about a peer that pads our commitment, pins its own, or fills our wallet with small UTXOs. */
 import { describe, expect, it } from 'vitest';
 import { formatSat } from '../../src/common/amounts.ts';
 import { expiryOf, hold, Holder } from '../harness/crashes/flows.ts';
@@ -19,7 +19,7 @@ import { pays } from '../harness/opening/trio.ts';
 
 const LONG = { tags: 'long' };
 const RICH = [12_000_000n];
-/** security.md: what a large HTLC needs in each of its channels at the reserve's lowest feerate, 10 sat/vB. */
+/** losses.md: what a large HTLC needs in each of its channels at the reserve's lowest feerate, 10 sat/vB. */
 const NEEDED_SAT = { anchors: 215_060n, 'zero-fee': 89_470n };
 /** The outgoing channel of a forward has that HTLC's output beside those of its peer. */
 const forwardSat = (format: Format): bigint => 2n * NEEDED_SAT[format] + (format === 'anchors' ? 430n : 720n);
@@ -220,16 +220,22 @@ describe('a node with a large wallet', () => {
 describe('a node that cannot pay for the largest commitment', () => {
   const poor = { format: 'zero-fee', utxosSat: [20_000n], satPerVb: 5 } as const;
 
-  it.each(['payment', 'forward'] as const)('refuses a %s above channel.max_unbacked_sat', async (way) => {
-    expect(await padAfterPreimage({ ...poor, way, sat: 250_001n, junk: 0 })).toBeUndefined();
+  // A forward may use only its peer's share of channel.max_unbacked_sat.
+  const limits = [
+    ['payment', 250_000n],
+    ['forward', 187_500n],
+  ] as const;
+
+  it.each(limits)('refuses a %s above %s sat', async (way, sat) => {
+    expect(await padAfterPreimage({ ...poor, way, sat: sat + 1n, junk: 0 })).toBeUndefined();
   });
 
-  it.each(['payment', 'forward'] as const)('keeps a smaller %s of a peer that only goes offline', async (way) => {
-    expect(await padAfterPreimage({ ...poor, way, sat: 249_000n, junk: 0 })).toMatchObject({ isInTime: true });
+  it.each(limits)('keeps a smaller %s of a peer that only goes offline', async (way, sat) => {
+    expect(await padAfterPreimage({ ...poor, way, sat: sat - 1_000n, junk: 0 })).toMatchObject({ isInTime: true });
   });
 
   it('tells its owner of a refusal for a day, and takes the payment after the deposit that it names', async () => {
-    const mesh = await meshOf('told', ['payer', 'node']);
+    const mesh = await meshOf('told', ['payer', 'node'], { policyOf: () => ({ maxAcceptedHtlcs: 483 }) });
     const [payer, node] = [mesh.named('payer'), mesh.named('node')];
     await openBetween(mesh, payer, node, 1_000_000n, 0n);
     await withCoins(mesh, node, [20_000n, 20_000n, 20_000n]);
@@ -274,9 +280,9 @@ describe('a node that cannot pay for the largest commitment', () => {
 
   it('has counted what a padding peer takes, and raises an alarm in time for a deposit', async () => {
     const { lostSat, shown, earlyAlarms } = (await padAfterPreimage(
-      worst({ ...poor, way: 'forward', sat: 249_000n }),
+      worst({ ...poor, way: 'forward', sat: 187_000n }),
     ))!;
-    expect([shown.countedSat, shown.partsSat.unbacked, lostSat]).toEqual([249_000n, 249_000n, 249_000n]);
+    expect([shown.countedSat, shown.partsSat.unbacked, lostSat]).toEqual([187_000n, 187_000n, 187_000n]);
     expect(earlyAlarms).toContain('fee_reserve_low');
   });
 

@@ -1,4 +1,4 @@
-/** Plants a loss at each bound of security.md and one just above it. verdict.test.ts does so for lost HTLCs. */
+/** Plants a loss at each bound of losses.md and one just above it. verdict.test.ts does so for lost HTLCs. */
 import { describe, expect, it } from 'vitest';
 import { FORCED } from '../../machines/channel/failures.ts';
 import { hexOf } from '../../protocols/hex.ts';
@@ -266,7 +266,7 @@ const OTHERS: Case<string>[] = [
 ];
 
 describe('the verdict', () => {
-  const cited = OF_ROWS.map(([what, row, ...rest]): Case<string> => [what, `(security.md: ${ROWS[row]})`, ...rest]);
+  const cited = OF_ROWS.map(([what, row, ...rest]): Case<string> => [what, `(losses.md: ${ROWS[row]})`, ...rest]);
   for (const [what, fault, plant, docsSat, marginSat = 0n] of [...cited, ...OTHERS]) {
     it(`allows ${docsSat} sat for ${what}, and not ${marginSat + 1n} more`, () => {
       expect(faultsOf(plant(docsSat))).toEqual([]);

@@ -1,4 +1,4 @@
-/** Plants a loss at each bound of security.md and one just above it. The verdict must allow only the first. */
+/** Plants a loss at each bound of losses.md and one just above it. The verdict must allow only the first. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import * as bounds from '../../src/devnet/testing/hostile/verdict/bounds.ts';
@@ -13,8 +13,8 @@ import {
 import { BESIDE_THE_SUM, ROWS, type Row } from '../../src/devnet/testing/hostile/verdict/rows.ts';
 import { moneyFaults } from '../../src/devnet/testing/hostile/verdict/verdict.ts';
 
-const table = readFileSync('docs/operating/security.md', 'utf8')
-  .split('## What can be lost')[1]!
+const table = readFileSync('docs/reference/losses.md', 'utf8')
+  .split('## The table of losses')[1]!
   .split('###')[0]!
   .split('\n')
   .filter((line) => line.startsWith('| '))
@@ -165,7 +165,7 @@ describe('the sum of lost HTLCs', () => {
   ] as const)('may reach the bound of "%s", %d sat, and one sat more cites the row', (row, maxSat) => {
     expect(faultsOf(row, maxSat)).toEqual([]);
     expect(faultsOf(row, maxSat + 1n)).toEqual([
-      expect.stringContaining(`for ${maxSat} at most (security.md: ${ROWS[row]})`),
+      expect.stringContaining(`for ${maxSat} at most (losses.md: ${ROWS[row]})`),
     ]);
   });
 

@@ -37,6 +37,9 @@ export interface StaticChannel extends Pick<
 export const isStatic = (data: ChannelData): boolean =>
   isDualFundingPending(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
 
+/** A restored channel carries no HTLCs, and earlier versions would reject a backup with this field. */
+const backedUp = ({ maxHtlcOutputs: _unused, ...side }: SideParameters): SideParameters => side;
+
 /**
  * Returns the channel's static backup, or undefined if the channel does not need a backup yet (see `isStatic`). The
  * backup describes the original funding output, so splices do not change the backup.
@@ -59,10 +62,10 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     ...((isDualFundingPending(data) || data.seeksFunding === true) && { seeksFunding: true }),
     fundingSatoshis: data.fundingSatoshis,
     shortChannelId: data.shortChannelId,
-    local: data.local,
+    local: backedUp(data.local),
     localShutdownScript: data.localShutdownScript,
     funding,
-    remote,
+    remote: backedUp(remote),
   };
 }
 

@@ -86,7 +86,7 @@ export const alarmAdvice = {
     'use a bitcoind that has all blocks since the channels opened, and restart the node: it has kept the peer storage backup, and retries the restore',
   /** Funds were lost or are at risk: a payment was paid twice, or a forward's incoming HTLC was not claimed. */
   money_lost:
-    'an on-chain claim was too late: check in the log whether the wallet lacked UTXOs for the fee (no_fee_coins: deposit funds), the claim was uneconomical (fee_budget_exceeded), or the node was down; docs/operating/security.md lists the known causes of loss; report any other cause as a bug',
+    'an on-chain claim was too late: check in the log whether the wallet lacked UTXOs for the fee (no_fee_coins: deposit funds), the claim was uneconomical (fee_budget_exceeded), or the node was down; docs/reference/losses.md lists the known causes of loss; report any other cause as a bug',
   /** An incoming stream channel expires soon, and its closing transaction is unconfirmed. */
   stream_late:
     'keep the node running and connected to its chain backend: the node raises the fee automatically; `runnel streams` shows the channel, and `runnel bumpfee <txid>` raises it immediately',

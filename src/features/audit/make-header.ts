@@ -16,7 +16,7 @@ import {
   type Withheld,
 } from './header.ts';
 import type { NodeNotes } from './notes.ts';
-import { VERSION_WITH_NOTES, versionOfJournal } from './version.ts';
+import { versionOfHeader, versionOfJournal } from './version.ts';
 import { firstWithPreimage, lastTurnBefore, preimagesNotGiven } from './withheld.ts';
 
 export interface HeaderSources {
@@ -63,7 +63,8 @@ export async function makeHeader({
     firstSecret === undefined
       ? { sequence: journal.length - 1, hash: journal.hash }
       : lastTurnBefore(store, channelIndex, firstSecret);
-  const version = notes ? VERSION_WITH_NOTES : await versionOfJournal(store, channelIndex, end?.sequence ?? -1);
+  const version =
+    versionOfHeader(data, notes !== undefined) ?? (await versionOfJournal(store, channelIndex, end?.sequence ?? -1));
   const firstSequence = store.journalStart(channelIndex);
   if (end === undefined || firstSequence === undefined || end.sequence < firstSequence) {
     throw new ExportError(

@@ -3,9 +3,10 @@
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
  * digests of onions, version 5 for zero-fee commitments and dual funding, and version 6 for the RBF attempts that such a
- * channel keeps. Version 7 has the node's notes in its header. All other files keep version 1, so that every reader
- * opens them.
+ * channel keeps. Version 7 has the node's notes in its header, and version 8 a `max_htlc_outputs`. All other files keep
+ * version 1, so that every reader opens them.
  */
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/funding-views.ts';
@@ -14,7 +15,11 @@ import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { hasPlaceholder } from '../../lightning/channels/journal-digests.ts';
 import type { ChainedEntry, JournalEvent } from '../../lightning/channels/journal.ts';
 
-export const VERSION_WITH_NOTES = 7;
+/** Returns the version that a file needs for its header alone, if that is above what any journal needs. */
+export function versionOfHeader({ local, remote }: ChannelData, hasNotes: boolean): number | undefined {
+  if ((local.maxHtlcOutputs ?? remote?.maxHtlcOutputs) !== undefined) return 8;
+  return hasNotes ? 7 : undefined;
+}
 
 /** This many entries are read at a time. Then other tasks of the process have their turn. */
 const PAGE = 100;

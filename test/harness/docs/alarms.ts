@@ -24,7 +24,7 @@ interface Entry {
 }
 
 const feeReserve = '[the fee reserve](../operating/security.md#the-fee-reserve)';
-const budgets = '[deadlines and budgets](../operating/security.md#deadlines-and-budgets)';
+const budgets = '[deadlines and budgets](losses.md#deadlines-and-budgets)';
 const closingFees = '[the fees of a close](../operating/closing.md#fees)';
 const streams = '[stream channels](../building/streams.md)';
 const towers = '[watchtowers](../operating/towers.md#alarms)';
@@ -95,7 +95,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     topic: 'Fees and transactions',
     meaning:
       'Funds were lost or are at risk: a payment was paid twice, or the incoming HTLC of a settled forward was not claimed.',
-    see: '[fees and the mempool](../operating/security.md#fees-and-the-mempool)',
+    see: '[fees and the mempool](losses.md#fees-and-the-mempool)',
   },
   feerate_refused: {
     topic: 'Channels',

@@ -17,6 +17,8 @@ import type { ForeignProgram } from './programs.ts';
 
 /** This is the fee reserve for one channel. */
 export const RESERVE_SAT: Sat = 10_000n;
+/** This backs a channel with 483 slots. A channel that is opened with this much in the wallet has room for a whole burst. */
+export const FULL_RESERVE_SAT: Sat = 215_060n;
 const SMALL_MSAT: Msat[] = Array.from({ length: 150 }, () => 1_000_000n);
 /** The large payments together exceed `channel.max_unbacked_sat`. */
 const MIXED_MSAT: Msat[] = SMALL_MSAT.map((amountMsat, index) => (index % 40 === 10 ? 80_000_000n : amountMsat));
@@ -65,7 +67,7 @@ export function burstFlows(program: ForeignProgram, settings: BurstSettings): vo
       beforeAll(() => fillWallet(world, walletSat), TIMEOUT_MS);
 
       it.for(Object.keys(BURSTS))('%s: all end, and the channel carries later payments', (name, context) =>
-        play(world, channel, BURSTS[name]!, context),
+        play(world, channel, BURSTS[name]!, context, walletsSat[0]! >= FULL_RESERVE_SAT),
       );
     });
   });
@@ -81,7 +83,13 @@ async function fillWallet(world: ForeignWorld, walletSat: Sat): Promise<void> {
   expect((await client.balance()).onchain).toMatchObject({ confirmedSat: walletSat, unconfirmedSat: 0n });
 }
 
-async function play(world: ForeignWorld, channel: RunnelChannel, burst: Burst, context: TestContext): Promise<void> {
+async function play(
+  world: ForeignWorld,
+  channel: RunnelChannel,
+  burst: Burst,
+  context: TestContext,
+  hasRoom: boolean,
+): Promise<void> {
   const { client } = world.runnel;
   const ref = { channel: channel.channelId };
   const before = await client.channel(ref);
@@ -107,6 +115,7 @@ async function play(world: ForeignWorld, channel: RunnelChannel, burst: Burst, c
   );
   // A lost connection may fail all payments of one side.
   if (burst.reconnects !== true) for (const payer of burst.payers) expect(paidMsat[payer]).not.toEqual([]);
+  if (hasRoom && burst.amountsMsat === SMALL_MSAT) expect(paidMsat[burst.payers[0]!]).toHaveLength(SMALL_MSAT.length);
 
   await world.linked();
   await world.balancesAgree(channel);

@@ -1,4 +1,4 @@
-/** Sets up the attacks of test/losses, which try to exceed the losses that docs/operating/security.md states. */
+/** Sets up the attacks of test/losses, which try to exceed the losses that docs/reference/losses.md states. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { onTestFinished } from 'vitest';
 import { REPLACEABLE, unsignedTransaction } from '../../../src/bitcoin/wallet/transaction-builder.ts';

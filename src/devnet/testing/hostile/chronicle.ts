@@ -70,7 +70,7 @@ export class Chronicle {
 
   end(name: string, { losses, summary }: Verdict): void {
     for (const { amountSat, what, row } of losses)
-      this.#tell(`${name} loses ${amountSat} sat ${what} (security.md: ${row ? ROWS[row] : 'no row allows it'})`);
+      this.#tell(`${name} loses ${amountSat} sat ${what} (losses.md: ${row ? ROWS[row] : 'no row allows it'})`);
     this.#tell(summary);
   }
 

@@ -20,6 +20,8 @@ import { BLOCK_MS, World } from './world.ts';
 
 /** Whatever is contested is decided long before this block. */
 const MAX_BLOCKS = 800;
+/** A claim without a deadline may wait for low fees for ever. After this block, only the calm blocks confirm it. */
+const MAX_HTLC_BLOCKS = 700;
 /** The longest exchange of messages, that for a splice with 250 outputs, ends within this time. */
 const MAX_EXCHANGE_MS = 20_000;
 /** A force close gets so many blocks after the last move, even if nothing is at stake in it. */
@@ -98,6 +100,8 @@ class Life {
       await this.#live(left.filter(([, { kind }]) => kind !== 'sleep'));
       deeds.spare();
       if (!rollback.hasHappened) faults.push(...(await this.#waitForAlarms()));
+      // A neighbour that has come back may have put money at stake again.
+      if (!rollback.hasHappened && this.#world.suspense.isAtStake) await this.#live([]);
       const isWaiting = (): boolean =>
         mesh.chain.hasUnconfirmed ||
         this.#world.honest.some(({ node }) => node.wallet.unconfirmedTransactions().length > 0);
@@ -125,7 +129,7 @@ class Life {
     for (const limit of verdicts.flatMap(({ limits }) => limits)) signals.strain(limit);
     for (const [effect, count] of Object.entries(effects)) if (count > 0) signals.reach(`effect ${effect}`);
     signals.cost += this.#world.owners.length * (50 + (mesh.clock.now() - this.#opening.timeMs) / 3_000);
-    if (verdicts.some(({ losses }) => losses.some(({ htlc }) => htlc))) signals.discount();
+    if (verdicts.some(({ losses }) => losses.some(({ htlc, row }) => htlc && row !== 'dust'))) signals.discount();
     for (const row of tolerated) signals.reach(`loss ${row}`);
     const honest = this.#world.honest.map(({ self }) => self);
     return {
@@ -171,7 +175,8 @@ class Life {
       await world.runFor(BLOCK_MS);
       if (block > MAX_BLOCKS) throw new Error(`money is still at stake after ${MAX_BLOCKS} blocks`);
       const isClosing = block < lastBlock && this.#isClosing;
-      const isOpen = isClosing || suspense.isAtStake || (this.#plan.isPlayedOut && suspense.hasHtlcs);
+      const isOpen =
+        isClosing || suspense.isAtStake || (this.#plan.isPlayedOut && block < MAX_HTLC_BLOCKS && suspense.hasHtlcs);
       if (!isOpen && !world.blocks.hasFavoured && left.every(([, move]) => isIdle(move))) return;
       block += await world.nextBlocks(
         Math.min(isClosing ? 2 : Infinity, suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block),

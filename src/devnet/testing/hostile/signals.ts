@@ -68,7 +68,7 @@ export class Signals implements Guidance {
     };
   }
 
-  /** Must be called before blocks come. Only such HTLCs count whose loss security.md would not allow anyway. */
+  /** Must be called before blocks come. Only such HTLCs count whose loss losses.md would not allow anyway. */
   measure({ node, member, arrivals }: Owner, { blocks: { height }, market, rollback, neighbours }: World): void {
     const askedPerKw = market.askedPerKw();
     const { wallet, channels, alarms, risk } = node;

@@ -194,7 +194,7 @@ export class Tactics {
     this.rivalsFeeSat = maxOf(this.rivalsFeeSat, rival?.feeSatBeside(this.#world.isVictims) ?? 0n);
   }
 
-  /** security.md, "Pinning" and "Splices". */
+  /** losses.md, "Pinning" and "Splices". */
   #obstacle(): Row | undefined {
     const { blocks, victim, isVictims } = this.#world;
     const isVictimLight = victim.member.isLight === true;

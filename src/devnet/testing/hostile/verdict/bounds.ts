@@ -1,5 +1,5 @@
 /**
- * States the figures of docs/operating/security.md. They are written out, and this module imports no rule of the node,
+ * States the figures of docs/reference/losses.md. They are written out, and this module imports no rule of the node,
  * so that no fault in the node moves them.
  */
 import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';

@@ -50,12 +50,12 @@ export async function evidenceOf(owner: Owner, world: World, isPlayedOut: boolea
 export interface Loss {
   readonly what: string;
   readonly amountSat: Sat;
-  /** This row of security.md allows the loss. */
+  /** This row of losses.md allows the loss. */
   readonly row: Row | undefined;
   readonly htlc?: LostHtlc;
 }
 
-/** An amount must not exceed this bound, which a row of security.md or the owner has set. */
+/** An amount must not exceed this bound, which a row of losses.md or the owner has set. */
 export interface Limit {
   readonly name: string;
   readonly row?: Row | undefined;

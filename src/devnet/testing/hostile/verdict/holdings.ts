@@ -6,11 +6,11 @@ import { feeOf, onFirstFunding } from '../../../../../machines/channel/splice/fu
 import type { CommitmentOutput } from '../../../../../machines/commitment/commitment-transaction.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
-import { sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { sumOf, toSatFloor, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
 import { keyOf, type Mined } from '../blocks.ts';
 import type { Neighbour } from '../neighbour.ts';
-import type { Owner } from '../owners/owner.ts';
+import { DUST_LIMIT_MSAT, type Owner } from '../owners/owner.ts';
 import { isJunk, type Leg, type Payment } from '../payments.ts';
 import type { MinedSplice } from '../splices.ts';
 import type { Closing, Tactics } from '../tactics.ts';
@@ -172,14 +172,20 @@ export class Holdings {
     const open = this.#tactics.filter(({ isClosed }) => !isClosed);
     const channels = open.flatMap(({ peer }) => this.#owner.self.node.channels.ofPeer(peer.nodeId));
     // An HTLC leaves the balance only when both commitments have dropped it.
-    const paid = channels
+    const fulfilled = channels
       .flatMap(({ htlcs }) => [...htlcs.rows()])
-      .filter(({ details, removal }) => details.direction === 'offered' && removal?.kind === 'fulfilled');
+      .flatMap(({ details, removal }) => (removal?.kind === 'fulfilled' ? details : []));
+    const paid = fulfilled.filter(({ direction }) => direction === 'offered');
+    // No node closes a channel for fulfilled dust, so a peer can leave that pending.
+    const dust = fulfilled.filter(
+      ({ direction, amountMsat }) => direction === 'received' && amountMsat < DUST_LIMIT_MSAT,
+    );
     const unsplicedMsat = sumOf(channels.map(({ data }) => onFirstFunding(data).toLocalMsat));
     const splicedSat = sumOf(
       open.flatMap(({ splices }) => splices.mined).map(({ splice }) => splice.remoteContributionSat),
     );
-    return toSatFloor(unsplicedMsat - sumOf(paid.map(({ details }) => details.amountMsat))) + splicedSat;
+    const totalMsat = (htlcs: typeof paid): Msat => sumOf(htlcs.map(({ amountMsat }) => amountMsat));
+    return toSatFloor(unsplicedMsat - totalMsat(paid) + totalMsat(dust)) + splicedSat;
   }
 
   /** Lists the unspent outputs that are the victim's. When a life is over, the neighbours have taken what they can. */

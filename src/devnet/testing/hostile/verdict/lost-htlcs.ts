@@ -1,4 +1,4 @@
-/** Decides which row of security.md allows a node to lose an HTLC that it has received, and how much that row allows. */
+/** Decides which row of losses.md allows a node to lose an HTLC that it has received, and how much that row allows. */
 import { formatOf } from '../../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';

@@ -82,11 +82,14 @@ export class NeighbourLosses {
       ...(outgoing ? [`the HTLC to ${outgoing.peer.name} went to the ${went}`] : []),
     ];
     const what = `of a ${kind} (payment ${number}): ${fates.join(', and ')}`;
-    if (came === 'miner' || went === 'miner') return { what, amountSat, row: 'dust' };
+    // Each further channel can lose dust again, so the sum at risk covers only what was in flight together.
+    const [hash, arrival] = [hexOf(payment.hash), this.#evidence.owner.arrivals.get(hexOf(payment.hash))];
+    if (came === 'miner' || went === 'miner')
+      return { what, amountSat, row: 'dust', ...(arrival && { htlc: { hash, arrival, channels: [] } }) };
     // The victim is the payee of a circular payment, so the rules for forwards do not protect it.
     const legs = kind === 'circle' ? [incoming] : [incoming, outgoing];
     const indexes = legs.flatMap((leg) => (leg && holdings.rowOf(leg.peer)?.channelIndex) ?? []);
-    return { what, ...lostHtlc(this.#evidence, hexOf(payment.hash), amountSat, indexes) };
+    return { what, ...lostHtlc(this.#evidence, hash, amountSat, indexes) };
   }
 
   /** Lists the outputs that a cheater got away with. No penalty takes one that costs more than it brings. */

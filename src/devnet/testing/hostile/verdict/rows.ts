@@ -1,4 +1,4 @@
-/** Names the rows of the table "What can be lost" in docs/operating/security.md, each by how its first cell begins. */
+/** Names the rows of the table "What can be lost" in docs/reference/losses.md, each by how its first cell begins. */
 export const ROWS = {
   'unconfirmed funding': "our balance and the HTLCs in a peer's zero-conf channel",
   'own funding': 'HTLCs over our own unconfirmed funding transaction',

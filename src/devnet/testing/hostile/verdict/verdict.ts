@@ -101,7 +101,7 @@ export function judgeRollback(losses: readonly Loss[]): Verdict {
 /** Names each loss that no row allows, and each bound that is exceeded. */
 export function moneyFaults(node: string, losses: readonly Loss[], limits: readonly Limit[]): string[] {
   const exceeded = limits.flatMap(({ name, row, amountSat, maxSat, txid }) => {
-    const [where, source] = [txid ? ` in ${txid.slice(0, 8)}` : '', row ? ` (security.md: ${ROWS[row]})` : ''];
+    const [where, source] = [txid ? ` in ${txid.slice(0, 8)}` : '', row ? ` (losses.md: ${ROWS[row]})` : ''];
     return amountSat > maxSat
       ? `${node} exceeded ${name}: ${amountSat} sat${where}, for ${maxSat} at most${source}`
       : [];
