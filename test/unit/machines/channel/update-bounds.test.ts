@@ -1,6 +1,6 @@
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
-import { balancesExcludingHtlcs, isFull, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
+import { balancesExcludingHtlcs, freeSlots, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { batchViolation, startsBatch } from '../../../../machines/channel/commitments/batches.ts';
 import { connectionGuards, reestablishViolation } from '../../../../machines/channel/connection/rules.ts';
 import { confirmingGuards } from '../../../../machines/channel/opening/confirming.ts';
@@ -161,11 +161,11 @@ describe('a channel with HTLCs of both sides', () => {
     const pair = busy.clone();
     pair.bob.send(fulfil(0n));
     pair.deliverOne(pair.bob);
-    const isFullAt = (maxAcceptedHtlcs) => {
+    const freeAt = (maxAcceptedHtlcs) => {
       const { data, htlcs } = contextOf(pair.alice, { remote: { maxAcceptedHtlcs } });
-      return isFull(data, htlcs, 'local');
+      return freeSlots(data, htlcs, 'local', 'any');
     };
-    expect([3, 4].map(isFullAt)).toEqual([true, false]);
+    expect([3, 4].map(freeAt)).toEqual([0, 1]);
   });
 });
 

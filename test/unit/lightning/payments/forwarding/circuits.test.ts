@@ -38,7 +38,7 @@ function setUp(slots = 483) {
     offered: [],
     mustRejectHtlc: false,
     free: {},
-    lacksReserve: false,
+    lacksReserve: [],
   });
   const [done, notices]: [string[], Fake[]] = [[], []];
   const store = fakeRows(({ data }) => htlcKey(data.incoming));
@@ -78,8 +78,10 @@ function setUp(slots = 483) {
         peerOf: (index) => channels[index - 1]?.peer,
         hasRouteBlinding: () => true,
         isPaused: (index) => world.paused.includes(index),
-        mayForward: (index, _forward, _asked, mayWait) =>
-          world.lacksReserve ? mayWait === true && 'wait' : !world.barred.includes(index),
+        mayForward: (index, forward, _asked, mayWait) =>
+          world.lacksReserve.includes(Number(forward.incoming.id))
+            ? mayWait === true && 'wait'
+            : !world.barred.includes(index),
         mustRejectHtlc: (_index, _htlc, { purpose }) => purpose === 'forward' && world.mustRejectHtlc,
         slotKind: () => 'any',
         slots: (index) => ({ total: slots, free: world.free[index] ?? slots }),
@@ -409,12 +411,12 @@ describe('a forward to a full channel, or beyond the fee reserve,', () => {
     return { ...all, nextTurn };
   }
 
-  it.each([{ free: { 2: 0 } }, { lacksReserve: true }])(
+  it.each([{ free: { 2: 0 } }, { lacksReserve: [0, 1] }])(
     'waits, and goes on in order when there is room: %j',
     (given) => {
       const { circuits, world, nextTurn, clock } = blocked(given, [0, 1]);
       expect([nextTurn(), nextTurn(), circuits.laneCounts.waiting]).toEqual([[], [], 2]);
-      Object.assign(world, { free: {}, lacksReserve: false });
+      Object.assign(world, { free: {}, lacksReserve: [] });
       expect([nextTurn(), circuits.queue.waitsForPause, clock.pending]).toEqual([
         ['offer 0 to 2', 'offer 1 to 2'],
         false,
@@ -423,11 +425,17 @@ describe('a forward to a full channel, or beyond the fee reserve,', () => {
     },
   );
 
+  it('is not overtaken by a later one that waits for less of the fee reserve', () => {
+    const { world, nextTurn } = blocked({ lacksReserve: [0, 1] }, [0, 1]);
+    world.lacksReserve = [0];
+    expect(nextTurn()).toEqual([]);
+  });
+
   it('is not at stake while it waits', () => {
-    const { circuits, world, nextTurn } = blocked({ lacksReserve: true });
+    const { circuits, world, nextTurn } = blocked({ lacksReserve: [0, 1] });
     const accepted = () => acceptedHtlcs(circuits.live.values(), []);
     expect(accepted()).toMatchObject([{ isUndecided: true, acceptedAtMs: 1_000 }]);
-    world.lacksReserve = false;
+    world.lacksReserve = [];
     nextTurn();
     expect(accepted().map(({ isUndecided }) => isUndecided === true)).toEqual([false]);
   });
@@ -463,7 +471,7 @@ describe('a forward to a full channel, or beyond the fee reserve,', () => {
   });
 
   it('fails after 30 seconds without room in the fee reserve', () => {
-    const { clock, nextTurn } = blocked({ lacksReserve: true });
+    const { clock, nextTurn } = blocked({ lacksReserve: [0, 1] });
     clock.advance(29_999);
     expect(nextTurn()).toEqual([]);
     clock.advance(1);
