@@ -167,6 +167,16 @@ describe('the channels that the wallet must back', () => {
     expect(requiredOf(payment, forward)).toEqual(requiredOf(forward, payment));
   });
 
+  it('keep their single UTXOs when a settlement changes which zero-fee channel has more at stake', () => {
+    // The worst cases are 29,380 and 89,470 sat, so each channel has its own UTXO.
+    const small = htlc(300_000n, { ...zeroFee(1), outputs: { now: 1, max: 30 } });
+    const large = htlc(260_000n, zeroFee(2));
+    const utxos = [{ amountSat: 92_000n }, { amountSat: 30_000n }];
+    const isCovered = (...htlcs: HtlcAtStake[]) =>
+      enforcement({ htlcs, utxos, feeratePerKw: 2_500, maxUnbackedMsat: 250_000_000n }).isCovered;
+    expect([isCovered(small, large, large), isCovered(small, large)]).toEqual([true, true]);
+  });
+
   const channels = [30, 30, 483, 30, 114].map((max, channelIndex): ChannelOutputs => ({
     channelIndex,
     format: channelIndex < 3 ? 'anchors' : 'zero_fee',
