@@ -192,7 +192,7 @@ describe("a hub's checks", () => {
       () => {
         for (const amountMsat of [1_000n, 300_000_000n]) {
           const incoming = { channelIndex: 1, id: 0n, amountMsat };
-          expect(risk.mayAccept(channels.get(1), incoming, true)).toBe(true);
+          expect(risk.mayAccept(channels.get(1), incoming, { purpose: 'forward' })).toBe(true);
           expect(risk.mayForward(channels.get(2), { incoming, outgoing: { amountMsat } }, () => [])).toBe(true);
         }
         expect([risk.mayUseUnconfirmed(FAR, 0n, false), reserve.couldCloseAnotherZeroFee(253)]).toEqual([true, true]);

@@ -98,7 +98,7 @@ describe('the search', () => {
   });
 
   it('shrinks a failure to a file that plays it again, and to audit files', LONG, async () => {
-    const careless = vi.spyOn(FeeReserve.prototype, 'fault').mockReturnValue(undefined);
+    const careless = vi.spyOn(FeeReserve.prototype, 'admit').mockReturnValue('pass');
     onTestFinished(() => careless.mockRestore());
     const folder = scratch();
     const sequence = sequenceWith(
@@ -119,7 +119,7 @@ describe('the search', () => {
     const again = await simulate(file);
     expect([again.status, again.out]).toEqual([
       1,
-      expect.stringContaining('exceeded the limit on unbacked HTLCs: 250001 sat'),
+      expect.stringContaining('exceeded the limit on all losses of unbacked HTLCs: 250001 sat'),
     ]);
     const audits = readdirSync(folder).filter((name) => name.endsWith('.audit'));
     expect(audits).toEqual([expect.stringContaining('bob-alice')]);

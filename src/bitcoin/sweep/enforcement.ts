@@ -64,6 +64,8 @@ export interface HtlcAtStake {
   readonly count?: number;
   /** Ranks the HTLC by how expensive its incoming channel is to enforce (default 1). It must never change. */
   readonly costFactor?: Sat;
+  /** Names the incoming HTLC, and decides between equal ranks. */
+  readonly key?: string;
 }
 
 export interface EnforcementTerms {
@@ -157,15 +159,19 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
     (a, b) => rankOf(a) - rankOf(b) || Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex,
   );
   const formats = costs.flatMap(({ format, outputs }) => (outputs ? format : []));
-  const [singles, shares] = [new Singles(utxos), new Map<number, ChannelShare>()];
+  const lackingSatOf = (cost: ChannelCost): Sat =>
+    maxOf(worstSatOf(cost) - (heldSat?.get(cost.channelIndex) ?? 0n), 0n);
+  const lackingSingleSat = (cost: ChannelCost): Sat => (lackingSatOf(cost) > 0n ? singleSatOf(cost) : 0n);
+  // The required channels get their single UTXOs together, since a peer can change their order by settling HTLCs.
+  const ofRequired = Singles.of(utxos, costs.slice(0, required.size).map(lackingSingleSat));
+  const [singles, shares] = [ofRequired ?? new Singles(utxos), new Map<number, ChannelShare>()];
   const availableSat = worthForFees(utxos, feeratePerKw, maxFeeInputs(formats)) - keptSat;
   let [leftSat, isBacked] = [availableSat, true];
   for (const cost of costs) {
     const { channelIndex, baseSat, presentPaddingSat } = cost;
-    const lackingSat = maxOf(worstSatOf(cost) - (heldSat?.get(channelIndex) ?? 0n), 0n);
-    leftSat -= lackingSat;
-    isBacked &&= leftSat >= 0n && (lackingSat === 0n || singles.keep(singleSatOf(cost)));
     const isRequired = required.has(channelIndex);
+    leftSat -= lackingSatOf(cost);
+    isBacked &&= leftSat >= 0n && ((isRequired && ofRequired !== undefined) || singles.keep(lackingSingleSat(cost)));
     const neededSat = isRequired ? worstSatOf(cost) : baseSat + presentPaddingSat;
     shares.set(channelIndex, {
       isBacked,
@@ -285,9 +291,11 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
  */
 function requiredChannels(htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): Set<number> {
   const worthOf = ({ amountMsat, costFactor = 1n }: HtlcAtStake): number => Number(amountMsat) / Number(costFactor);
+  const byRank = (a: HtlcAtStake, b: HtlcAtStake): number =>
+    worthOf(a) - worthOf(b) || ((a.key ?? '') < (b.key ?? '') ? 1 : -1);
   const required = new Set<number>();
   let totalMsat = 0n;
-  for (const { amountMsat, channels } of htlcs.toSorted((a, b) => worthOf(a) - worthOf(b)))
+  for (const { amountMsat, channels } of htlcs.toSorted(byRank))
     if (amountMsat > maxUnbackedMsat || (totalMsat += amountMsat) > maxUnbackedMsat)
       for (const { channelIndex } of channels) required.add(channelIndex);
   return required;

@@ -194,6 +194,11 @@ export class Sweeper {
     return (this.#book.takerOf(this.#planner.anchorOf(txid) ?? '')?.claimed.length ?? 0) > 1;
   }
 
+  /** See `SweepBook.heldSat`. */
+  heldSat(): ReadonlyMap<number, Sat> {
+    return this.#book.heldSat();
+  }
+
   /** See `SweepBook.replacedInputs`. */
   replacedInputs(): ReturnType<SweepBook['replacedInputs']> {
     return this.#book.replacedInputs();

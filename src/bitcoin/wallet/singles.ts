@@ -15,6 +15,12 @@ export class Singles {
     this.#utxos = utxos;
   }
 
+  /** Sets aside all these amounts, the largest first. Returns undefined if one of them does not fit. */
+  static of(utxos: readonly Amount[], singlesSat: readonly Sat[]): Singles | undefined {
+    const singles = new Singles(utxos);
+    return singlesSat.toSorted((a, b) => Number(b - a)).every((sat) => singles.keep(sat)) ? singles : undefined;
+  }
+
   /**
    * Sets aside `amountSat` from the value of a single UTXO. Picks the largest UTXO that can cover `amountSat` on top of
    * the amounts already set aside from it. Returns false if there is no such UTXO.
@@ -34,7 +40,5 @@ export class Singles {
 /**
  * Returns true if each amount in `singlesSat` can be paid from a single UTXO. Several amounts may share a large UTXO.
  */
-export function paysSingles(utxos: readonly Amount[], singlesSat: readonly Sat[]): boolean {
-  const singles = new Singles(utxos);
-  return singlesSat.every((amountSat) => singles.keep(amountSat));
-}
+export const paysSingles = (utxos: readonly Amount[], singlesSat: readonly Sat[]): boolean =>
+  Singles.of(utxos, singlesSat) !== undefined;

@@ -7,7 +7,7 @@ import { maxOf, sumOf, toSatCeil, type Msat, type NodeId, type Sat } from '../..
 import { enforcement, type Enforcement, type EnforcementTerms } from '../../bitcoin/sweep/enforcement.ts';
 import type { PeerStake } from './htlcs-at-stake.ts';
 
-export interface BackingTerms extends Pick<EnforcementTerms, 'utxos' | 'feeratePerKw' | 'maxUnbackedMsat'> {
+export interface BackingTerms extends Omit<EnforcementTerms, 'htlcs' | 'keptSat'> {
   /** The percentage that a peer may use of the fee reserve, and of the unbacked limit, that other peers leave free. */
   readonly sharePercent: (peer: NodeId | undefined) => number;
 }

@@ -91,6 +91,8 @@ export interface FeeReserveOptions {
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly store?: Pick<ReserveStore, 'feeratePerKw' | 'setFeerate'>;
   readonly maxUnbackedSat: () => Sat;
+  /** Without this, a peer's force close would leave the wallet short until our CPFP transaction confirms. */
+  readonly heldSat?: () => HeldSat;
   /** The reserve while no HTLC is in flight. By default, it depends on the number of channels. */
   readonly minReserveSat?: Sat | undefined;
   readonly peerShares?: PeerShares | undefined;
@@ -390,6 +392,7 @@ export class FeeReserve {
       channels.ofPeer(peer).filter(({ lifecycle }) => lifecycle === 'normal').length >= this.#groups.count('normal');
     return {
       utxos: countsChange ? [...wallet().reserve.utxos(), ...wallet().ownChange()] : wallet().reserve.utxos(),
+      heldSat: this.#options.heldSat?.(),
       feeratePerKw: this.#feeratePerKw,
       maxUnbackedMsat: toMsat(this.maxUnbackedSat),
       sharePercent: (peer) => (peer !== undefined && isOnlyPeer(peer) ? 100 : peerShares.liquidityPercent),
@@ -398,7 +401,7 @@ export class FeeReserve {
 
   #enforcement(htlcs: readonly HtlcAtStake[], heldSat?: HeldSat): Enforcement {
     const terms = htlcs.length > 0 ? this.#terms() : { utxos: [], feeratePerKw: 0, maxUnbackedMsat: 0n };
-    return enforcement({ ...terms, htlcs, heldSat });
+    return enforcement({ ...terms, htlcs, ...(heldSat && { heldSat }) });
   }
 
   /** Describes a payment in the two channels that afford it most easily: the cheapest, and the one with most at stake. */

@@ -21,8 +21,6 @@ type Direction = 'offered' | 'received';
 export interface PeerStake extends HtlcAtStake, Pick<AcceptedHtlc, 'acceptedAtMs'> {
   /** The peer that offered the incoming HTLC. Undefined for a channel that does not exist yet. */
   readonly peer: NodeId | undefined;
-  /** Names the incoming HTLC. */
-  readonly key?: string;
   /** If the HTLC is still at stake after the block at this height, we can no longer prevent its loss. */
   readonly deadline?: number | undefined;
 }

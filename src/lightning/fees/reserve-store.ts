@@ -12,6 +12,7 @@ export const reserveMigrations: readonly Migration[] = [
       CREATE TABLE missed_htlcs (
         htlc TEXT PRIMARY KEY,
         amount_sat INTEGER NOT NULL,
+        height INTEGER NOT NULL,
         -- 1 once the owner has confirmed the loss, or has deposited as much.
         is_confirmed INTEGER NOT NULL DEFAULT 0
       ) STRICT;
@@ -42,12 +43,18 @@ export class ReserveStore {
     return this.#database.get<{ total_sat: Sat }>(sql)?.total_sat ?? 0n;
   }
 
-  addMissed(htlc: string, amountSat: Sat): void {
-    this.#write('INSERT OR IGNORE INTO missed_htlcs (htlc, amount_sat) VALUES (?, ?)', htlc, amountSat);
+  addMissed(htlc: string, amountSat: Sat, height: number): void {
+    this.#write(
+      'INSERT OR IGNORE INTO missed_htlcs (htlc, amount_sat, height) VALUES (?, ?, ?)',
+      htlc,
+      amountSat,
+      height,
+    );
   }
 
-  confirmMissed(): void {
-    this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE is_confirmed = 0');
+  /** Confirms the HTLCs that were missed before this height. */
+  confirmMissed(height: number = Number.MAX_SAFE_INTEGER): void {
+    this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE is_confirmed = 0 AND height < ?', height);
   }
 
   #write(sql: string, ...values: readonly (string | number | bigint)[]): void {

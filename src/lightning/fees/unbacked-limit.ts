@@ -67,10 +67,9 @@ export class UnbackedLimit {
     const { store, atStake } = this.#options;
     const height = this.#options.height();
     if (height === this.#checkedHeight) return;
-    // After a start, the last block may have a deposit that came before the loss.
-    if (this.#checkedHeight !== undefined && this.#missedSat > 0n && this.#hasDeposit(height)) store.confirmMissed();
+    if (this.#missedSat > 0n && this.#hasDeposit(height)) store.confirmMissed(height);
     for (const { key, amountMsat, deadline = Infinity } of atStake())
-      if (key !== undefined && height >= deadline) store.addMissed(key, toSatCeil(amountMsat));
+      if (key !== undefined && height >= deadline) store.addMissed(key, toSatCeil(amountMsat), height);
     [this.#missedSat, this.#checkedHeight] = [store.missedSat(), height];
   }
 

@@ -64,6 +64,7 @@ export function createChain(
     chain,
     clock,
     maxUnbackedSat: () => unbackedLimit.sat,
+    heldSat: () => sweeper.heldSat(),
     minReserveSat,
     peerShares,
     maxAcceptedHtlcs: options.fitsHtlcsToWallet === true ? undefined : channelPolicy.maxAcceptedHtlcs,

@@ -98,7 +98,7 @@ describe('the part that pays', () => {
     expect(hub.laneCounts.waiting).toBe(0);
     const lanes = counts.mock.contexts[0] as Lanes<LaneForward>;
     counts.mockRestore();
-    const lane = lanes.of(nodeId, 1);
+    const lane = lanes.of(nodeId, 1, 1_000n);
     lanes.refused(lane, 'slots');
     expect(Object.keys(alarms.raised)).toEqual([`channel_jammed ${lane.key}`]);
     lanes.eased(lane);

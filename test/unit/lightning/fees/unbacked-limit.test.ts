@@ -110,10 +110,10 @@ describe('the store of the fee reserve', () => {
 
   it('counts a missed HTLC once, and never again after its confirmation', () => {
     const store = new ReserveStore(openDatabase({ path: ':memory:' }));
-    for (const htlc of ['1/0', '1/0', '1/1']) store.addMissed(htlc, 7n);
+    for (const htlc of ['1/0', '1/0', '1/1']) store.addMissed(htlc, 7n, 1);
     expect(store.missedSat()).toBe(14n);
     store.confirmMissed();
-    store.addMissed('1/0', 7n);
+    store.addMissed('1/0', 7n, 1);
     expect(store.missedSat()).toBe(0n);
   });
 });

@@ -35,8 +35,8 @@ function unwelcome(
   });
   const received = htlcs.inState('RCVD_ADD_ACK_REVOCATION').map(({ details }) => details);
   expect(received).toHaveLength(2);
-  expect(directory.mustRejectHtlc(2, received[0]!, false)).toBe(true);
-  return received.map((htlc) => directory.mustRejectHtlc(1, htlc, false));
+  expect(directory.mustRejectHtlc(2, received[0]!, { purpose: 'invoice' })).toBe(true);
+  return received.map((htlc) => directory.mustRejectHtlc(1, htlc, { purpose: 'invoice' }));
 }
 
 describe('received HTLCs that must not go on nor be taken (BOLT 2)', () => {

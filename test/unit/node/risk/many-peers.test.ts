@@ -97,7 +97,8 @@ class Hub {
       rows.push({ details, state: 'RCVD_ADD_ACK_REVOCATION', removal: undefined });
       const incoming = { channelIndex: channel.index, id: details.id, amountMsat };
       const asked = () => this.#accepted.flatMap(({ outgoing }) => outgoing ?? []);
-      if (this.risk.mayAccept(channel, details, false, asked)) this.#accepted.push({ incoming, valueMsat: amountMsat });
+      if (this.risk.mayAccept(channel, details, { purpose: 'invoice' }, asked))
+        this.#accepted.push({ incoming, valueMsat: amountMsat });
       else rows.pop();
     }
     return rows.length - before;
