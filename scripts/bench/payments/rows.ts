@@ -27,6 +27,8 @@ const ONE_HOP: Stage = { hops: 1 };
  * HTLCs in each, so 50 payments from either end need all ten channels.
  */
 const ROUTER: Stage = { hops: 2, isRouter: true, width: 5, forwarderHtlcs: 10 };
+const EMPTY_PAYEE: Stage = { hops: 1, isPayeeEmpty: true };
+const LARGE: Load = { ...SMALL, amountMsat: 1_000_000n };
 const ALONE: Load = { ...SMALL, atOnce: 1 };
 const DISTANT: Stage = { hops: 1, roundTripMs: ROUND_TRIP_MS };
 
@@ -55,7 +57,21 @@ export const rows = {
     name: 'large',
     title: '1 hop, 100 at once, 1,000,000 msat',
     stage: ONE_HOP,
-    load: { ...SMALL, amountMsat: 1_000_000n },
+    load: LARGE,
+  },
+  smallEmpty: {
+    name: 'empty',
+    title: 'an empty wallet, 100 at once',
+    stage: EMPTY_PAYEE,
+    load: SMALL,
+    isRunnelOnly: true,
+  },
+  largeEmpty: {
+    name: 'empty',
+    title: 'an empty wallet, 100 at once, 1,000,000 msat',
+    stage: EMPTY_PAYEE,
+    load: LARGE,
+    isRunnelOnly: true,
   },
   burst: {
     name: 'burst',

@@ -16,16 +16,22 @@ type Members = readonly Member[];
 type Pair = readonly [Member, Member];
 
 /** Each node of a line gets `width` channels with the next one. Resolves once all nodes can route over them. */
-export async function openLines(chain: ChainProcess, lines: readonly Members[], width: number): Promise<void> {
+export async function openLines(
+  chain: ChainProcess,
+  lines: readonly Members[],
+  width: number,
+  isPayeeEmpty = false,
+): Promise<void> {
   const all = lines.flat();
+  const funded = isPayeeEmpty ? lines.flatMap((line) => line.slice(0, -1)) : all;
   const pairs = lines.flatMap(pairsOf);
   const openers = pairs.flatMap(([opener]) => range(0, width).map(() => opener));
   // Each wallet has one coin more than it opens channels, as its reserve for fees.
   const addresses: string[] = [];
-  for (const node of [...all, ...openers]) addresses.push(await node.newAddress());
+  for (const node of [...funded, ...openers]) addresses.push(await node.newAddress());
   await giveCoins(chain, addresses, chain.kind === 'bitcoind');
   const height = await chain.height();
-  await untilEach(all, 'is funded', async (node) => {
+  await untilEach(funded, 'is funded', async (node) => {
     return (await node.blockHeight()) >= height && (await node.onchain()).confirmedSat > 0n;
   });
   await Promise.all(pairs.map(connect));

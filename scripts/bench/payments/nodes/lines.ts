@@ -29,6 +29,8 @@ export interface Conditions {
   readonly width?: number;
   /** A forwarding node takes so many HTLCs in each channel. By default it takes all that BOLT 2 allows. */
   readonly forwarderHtlcs?: number;
+  /** The last node of each line has no on-chain funds. */
+  readonly isPayeeEmpty?: boolean;
   readonly syncDelayMs?: number;
   /** With this, a proxy carries all links. It delays them from the call of `delayLinks`, so that warming up is quick. */
   readonly roundTripMs?: number;
@@ -41,7 +43,7 @@ export interface StartedLine extends LinePlan {
 
 export function withLines<Result>(
   plans: readonly LinePlan[],
-  { width = 1, forwarderHtlcs = MAX_HTLCS, syncDelayMs, roundTripMs }: Conditions,
+  { width = 1, forwarderHtlcs = MAX_HTLCS, isPayeeEmpty = false, syncDelayMs, roundTripMs }: Conditions,
   use: (lines: readonly StartedLine[], chain: ChainProcess, delayLinks: () => void) => Promise<Result>,
 ): Promise<Result> {
   return withProcesses(async (group, state) => {
@@ -73,6 +75,7 @@ export function withLines<Result>(
       chain,
       lines.map(({ members }) => members),
       width,
+      isPayeeEmpty,
     );
     const started = await Promise.all(lines.map(async (each) => ({ ...each, line: await lineOf(each.members) })));
     return use(started, chain, () => links.shapeAll({ latencyMs: (roundTripMs ?? 0) / 2 }));

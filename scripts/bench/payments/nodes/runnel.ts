@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
+import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { freePorts } from '../../../../src/devnet/cluster/ports.ts';
 import { SignerProcess } from '../../../../src/devnet/cluster/signer-process.ts';
 import { waitUntil } from '../../../../src/devnet/cluster/wait.ts';
@@ -63,7 +64,7 @@ async function start(program: string, library: typeof ClientModule, seat: Seat, 
   const { name, dataDir, chain, maxHtlcs, proxyFor } = seat;
   const port = (await proxyFor?.(seat.port)) ?? seat.port;
   const meshAddress = `/ip4/127.0.0.1/tcp/${(await proxyFor?.(meshPort)) ?? meshPort}`;
-  // Every release knows these flags. All else is at its default, and so are the 483 HTLCs of all rows but one.
+  // Every release knows these flags. All else is at its default, and so is the number of HTLCs in all rows but one.
   const flags = {
     datadir: dataDir,
     network: 'regtest',
@@ -74,7 +75,7 @@ async function start(program: string, library: typeof ClientModule, seat: Seat, 
     ...(proxyFor && { announce: meshAddress, 'lightning-announce': `127.0.0.1:${port}` }),
     'chain-rpc-url': chain.url,
     'chain-rpc-cookie-file': chain.cookieFile,
-    'channel-max-accepted-htlcs': maxHtlcs,
+    ...(maxHtlcs < defaultPolicy.maxAcceptedHtlcs && { 'channel-max-accepted-htlcs': maxHtlcs }),
     ...(seat.signerAddress && { 'signer-address': seat.signerAddress }),
   };
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);

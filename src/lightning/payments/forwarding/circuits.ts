@@ -38,6 +38,8 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 }
 
 const REFERENCE = 'forward/';
+/** A forward gives up on a channel that it has found full this often, so that no turn can repeat it for ever. */
+const MAX_OVERTAKEN = 3;
 
 /** Returns the incoming HTLC of the forward that gave this reference to `addHtlc`, or undefined for a payment. */
 export function incomingOfReference(reference: string): HtlcLocation | undefined {
@@ -137,7 +139,8 @@ export class Circuits {
     const { channelIndex = -1 } = actor.data.outgoing;
     // Our own payments may have taken the last slot in this turn. The forward then waits for that channel.
     const isFull = circuit.lane !== undefined && this.queue.lanes.awaitsSlot(circuit.lane, 0);
-    if (!isFull || !this.queue.mayWait(circuit)) refusedBy.push(channelIndex);
+    if (isFull && this.queue.mayWait(circuit) && circuit.numOvertaken < MAX_OVERTAKEN) circuit.numOvertaken++;
+    else refusedBy.push(channelIndex);
     if (request === undefined || actor.state !== 'offering') this.#refuse(circuit);
     else this.#admit(circuit, request.next, this.#named(actor.data));
     return true;

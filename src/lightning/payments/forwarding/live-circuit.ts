@@ -43,6 +43,8 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
   isWithdrawn?: boolean;
   /** The indexes of the channels that have refused the HTLC. Like `request`, this list is not persisted. */
   readonly refusedBy: number[];
+  /** How often another HTLC took the slot that this forward had asked for. It is not persisted either. */
+  numOvertaken: number;
   finishedAtMs: number | undefined;
 }
 
@@ -80,6 +82,7 @@ export function newCircuit(
     lane,
     request,
     refusedBy: [],
+    numOvertaken: 0,
     amountMsat: next.amountMsat,
     sharedSecret,
     onionHash: sha256(next.onion),
@@ -94,7 +97,16 @@ export function restoredCircuit({ state, data, ...rest }: StoredCircuit, lane: L
   const actor = new LiveActor((emit: (effect: CircuitEffect) => void) => restoreCircuit(state, data, emit));
   const { amountMsat } = data.outgoing;
   const key = htlcKey(data.incoming);
-  return { ...rest, lane, amountMsat, request: undefined, refusedBy: [], key, actor: actor.markSaved() };
+  return {
+    ...rest,
+    lane,
+    amountMsat,
+    request: undefined,
+    refusedBy: [],
+    numOvertaken: 0,
+    key,
+    actor: actor.markSaved(),
+  };
 }
 
 export function storedCircuit(circuit: LiveCircuit): StoredCircuit {

@@ -166,11 +166,11 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
           this.#notice(event.channelIndex, event.notice);
           return;
         case 'continueQueued':
-          this.#circuits.queue.continuePaused();
           // Resume one payment at a time, and dispatch another `continueQueued` event for the next payment. Events are
           // handled in order, so the channel adds the first payment's HTLC before the next payment checks for a free
           // slot.
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
+          else this.#circuits.queue.continuePaused();
           return;
         case 'blockHeight':
           this.#replayLog.blockHeight(event.height);
