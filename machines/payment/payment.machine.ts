@@ -45,7 +45,7 @@ function afterAttempts({ parts }: PaymentData, failure: PaymentFailure): Payment
 const FULL = "this node's channels towards the payee have reached their limit of HTLCs in flight";
 const CHANNELS_FULL: PaymentFailure = {
   code: 'no_route',
-  message: `No route: ${FULL} (max_accepted_htlcs).`,
+  message: `No route: ${FULL} (max_accepted_htlcs, or the fee reserve).`,
   cause: FULL,
   advice: 'Wait until the payments in flight have ended',
 };

@@ -107,7 +107,7 @@ function hubOf(count: number, termsOf: (index: number) => Fake = () => ({}), min
     updates: { theirs: ({ index }: Fake) => graph.policy(BigInt(index), 0) ?? POLICY },
     featuresOf: () => encodeFeatures({ option_route_blinding: 'optional' }),
   };
-  parts.reserve = new FeeReserve(parts);
+  parts.reserve = new FeeReserve({ ...parts, maxUnbackedSat: () => parts.maxUnbackedSat });
   parts.risk = new RiskAccount(parts, parts);
   const trust = new Trust(parts, fake({ watched: () => [] }));
   const rooms = new Rooms(parts, fake({}), fake({ cheated: () => undefined }), trust);

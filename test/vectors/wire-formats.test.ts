@@ -98,15 +98,20 @@ const EXTRA_FEE: Format['records'] = { extra_fee_msat: { type: 65537, fields: [[
 /** The extension for taproot channels adds this record to `open_channel`. */
 const NONCE: Format['records'] = { next_local_nonce: { type: 4, fields: [['66*byte', 'public_nonce']] } };
 
+/** docs/reference/formats.md adds this record to the messages that open a channel. */
+const OUTPUT_LIMIT: Format['records'] = { max_htlc_outputs: { type: 65839, fields: [['u16', 'max_htlc_outputs']] } };
+
 /** The message as its format has it, written without any of the code under test. */
 function writeMessage(format: Format, message: Message): Uint8Array {
   const values = message as unknown as Readonly<Record<string, unknown>>;
-  const records = Object.entries({ ...format.records, ...NONCE, ...EXTRA_FEE }).flatMap(([name, { type, fields }]) => {
-    const value = values[RENAMED[`${name}_record`] ?? camelCase(name)];
-    if (value === undefined) return [];
-    const bytes = writeRecord(fields, value);
-    return [...bigSize(type), ...bigSize(bytes.length), ...bytes];
-  });
+  const records = Object.entries({ ...format.records, ...NONCE, ...EXTRA_FEE, ...OUTPUT_LIMIT }).flatMap(
+    ([name, { type, fields }]) => {
+      const value = values[RENAMED[`${name}_record`] ?? camelCase(name)];
+      if (value === undefined) return [];
+      const bytes = writeRecord(fields, value);
+      return [...bigSize(type), ...bigSize(bytes.length), ...bytes];
+    },
+  );
   const extension = (values['extension'] ?? []) as ArrayLike<number>;
   const payload = writeFields(format.fields, values);
   return Uint8Array.from([...bigEndian(format.type, 2), ...payload, ...records, ...Array.from(extension)]);

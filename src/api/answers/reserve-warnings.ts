@@ -99,7 +99,7 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
       const reserveWarning =
         `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce ` +
         `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to ` +
-        `${depositAddress(node.remoteSigner !== undefined)}, or raise channel.max_unbacked_sat`;
+        `${depositAddress(node.remoteSigner !== undefined)}, or ${node.unbackedLimit.hasAny ? 'run `runnel confirmloss`' : 'raise channel.max_unbacked_sat'}`;
       return { ...result, reserveWarning };
     };
   return {

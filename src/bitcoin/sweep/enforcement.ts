@@ -15,7 +15,16 @@
  */
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
-import { maxOf, minOf, sumOf, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import {
+  MAX_MSAT,
+  maxOf,
+  minOf,
+  sumOf,
+  toSatFloor,
+  type Msat,
+  type NodeId,
+  type Sat,
+} from '../../../protocols/units.ts';
 import { maxFeeInputs, worthForFees } from '../wallet/fee-reserve.ts';
 import { Singles } from '../wallet/singles.ts';
 import { feeOf } from './fee-policy.ts';
@@ -66,6 +75,8 @@ export interface HtlcAtStake {
   readonly costFactor?: Sat;
   /** Names the incoming HTLC, and decides between equal ranks. */
   readonly key?: string;
+  /** The peer that offered the incoming HTLC. */
+  readonly peer?: NodeId | undefined;
 }
 
 export interface EnforcementTerms {
@@ -78,6 +89,8 @@ export interface EnforcementTerms {
    * enforce in the worst case.
    */
   readonly maxUnbackedMsat: Msat;
+  /** The part of that limit which one peer can take from the others. By default, it is the whole limit. */
+  readonly maxPeerMsat?: Msat;
   /** This much of the wallet's funds is left out, for other peers. */
   readonly keptSat?: Sat;
   readonly heldSat?: HeldSat | undefined;
@@ -152,8 +165,16 @@ export interface Enforcement {
  * enforce its HTLCs.
  */
 export function enforcement(terms: EnforcementTerms): Enforcement {
-  const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, keptSat = 0n, heldSat } = terms;
-  const required = requiredChannels(htlcs, maxUnbackedMsat);
+  const { htlcs, maxUnbackedMsat, maxPeerMsat } = terms;
+  const usual = allocation(terms, requiredChannels(htlcs, maxUnbackedMsat, MAX_MSAT));
+  if (usual.isCovered || maxPeerMsat === undefined) return usual;
+  // One peer's small HTLCs may have filled the limit, although their channels are backed anyway.
+  const shared = allocation(terms, requiredChannels(htlcs, maxUnbackedMsat, maxPeerMsat));
+  return shared.isCovered ? shared : usual;
+}
+
+function allocation(terms: EnforcementTerms, required: ReadonlySet<number>): Enforcement {
+  const { htlcs, utxos, feeratePerKw, keptSat = 0n, heldSat } = terms;
   const rankOf = ({ channelIndex }: ChannelCost): number => (required.has(channelIndex) ? 0 : 1);
   const costs = channelCosts(htlcs, feeratePerKw).sort(
     (a, b) => rankOf(a) - rankOf(b) || Number(b.stakeMsat - a.stakeMsat) || a.channelIndex - b.channelIndex,
@@ -284,19 +305,25 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
 
 /**
  * Returns the channels that the wallet must back. The HTLCs that are worth least for their cost need no backing, up to
- * a total of `maxUnbackedMsat`. Every other HTLC makes its channels required.
+ * a total of `maxUnbackedMsat`, and of `maxPeerMsat` for each peer. Every other HTLC makes its channels required.
  *
  * An HTLC's rank never changes, so removing HTLCs can only make fewer channels required. That is why neither a peer's
  * settlements nor a restart can raise the unbacked total above its limit.
  */
-function requiredChannels(htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): Set<number> {
+function requiredChannels(htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat, maxPeerMsat: Msat): Set<number> {
   const worthOf = ({ amountMsat, costFactor = 1n }: HtlcAtStake): number => Number(amountMsat) / Number(costFactor);
   const byRank = (a: HtlcAtStake, b: HtlcAtStake): number =>
     worthOf(a) - worthOf(b) || ((a.key ?? '') < (b.key ?? '') ? 1 : -1);
-  const required = new Set<number>();
+  const [required, byPeer] = [new Set<number>(), new Map<NodeId | undefined, Msat>()];
   let totalMsat = 0n;
-  for (const { amountMsat, channels } of htlcs.toSorted(byRank))
-    if (amountMsat > maxUnbackedMsat || (totalMsat += amountMsat) > maxUnbackedMsat)
-      for (const { channelIndex } of channels) required.add(channelIndex);
+  const isExempt = ({ amountMsat, peer }: HtlcAtStake): boolean => {
+    const beforeMsat = byPeer.get(peer) ?? 0n;
+    byPeer.set(peer, beforeMsat + amountMsat);
+    totalMsat += minOf(amountMsat, maxOf(maxPeerMsat - beforeMsat, 0n));
+    return totalMsat <= maxUnbackedMsat && beforeMsat + amountMsat <= maxPeerMsat;
+  };
+  for (const htlc of htlcs.toSorted(byRank))
+    if (htlc.amountMsat > minOf(maxUnbackedMsat, maxPeerMsat) || !isExempt(htlc))
+      for (const { channelIndex } of htlc.channels) required.add(channelIndex);
   return required;
 }

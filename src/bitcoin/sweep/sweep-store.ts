@@ -1,7 +1,7 @@
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
-import { checkColumns, RowReader } from '../../common/storage/row-reader.ts';
+import { checkColumns, plainRows, RowReader } from '../../common/storage/row-reader.ts';
 import { storedTransaction } from '../chain/stored-transaction.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import { outpointKey, type Sweep } from './sweep.ts';
@@ -102,7 +102,12 @@ export class SweepStore {
   }
 
   replacedInputs(): (Outpoint & { readonly claim: string })[] {
-    return this.#database.all('SELECT claim, txid, output_index AS outputIndex FROM replaced_inputs');
+    const rows = this.#database.all<{ claim: string; txid: DisplayTxid; output_index: number }>(
+      'SELECT * FROM replaced_inputs',
+    );
+    return plainRows<(typeof rows)[number]>('replaced_inputs', ['claim'])
+      .all(this.#database, rows)
+      .map(({ claim, txid, output_index: outputIndex }) => ({ claim, txid, outputIndex }));
   }
 
   addReplacedInputs(claim: string, utxos: readonly Outpoint[]): void {

@@ -72,6 +72,9 @@ const gossipRows = (table: string, ...key: string[]): AnyRowReader =>
 
 /** These tables have only plain values. Each is listed with the columns that name a row. */
 const PLAIN: Readonly<Record<string, readonly string[]>> = {
+  missed_htlcs: ['htlc'],
+  replaced_inputs: ['claim'],
+  reserve_feerate: ['id'],
   archived_totals: ['name', 'subject'],
   circuit_totals: ['state', 'hour'],
   invoice_totals: ['state', 'is_hold'],

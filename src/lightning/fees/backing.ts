@@ -44,7 +44,7 @@ export function shortage(
   candidate: Candidate,
 ): Shortage | undefined {
   const { htlcs: added, purpose } = candidate;
-  const { peer, channels = [] } = added.at(-1) ?? {};
+  const channels = added.flatMap((each) => each.channels);
   const htlcs = [...inFlight, ...added];
   // A forward puts our own funds at risk even if both peers are honest, since one of them may go offline. So even an
   // unbacked forward needs the fees for force closing its channels without padding.
@@ -56,16 +56,20 @@ export function shortage(
     const { neededSat, singlesSat, isCovered } = whole;
     return { needed: { neededSat, singlesSat, ...(!isCovered && { unbackedSat: toSatCeil(totalMsat(htlcs)) }) } };
   }
-  const others = inFlight.filter((each) => each.peer !== peer);
-  const [largest] = inFlight.filter((each) => each.peer === peer).sort((a, b) => Number(b.amountMsat - a.amountMsat));
-  const keptPercent = BigInt(100 - terms.sharePercent(peer));
+  // The peers of an MPP set have one share together, so that a tiny part from another peer gains nothing.
+  const peers = new Set(added.map(({ peer }) => peer));
+  const others = inFlight.filter(({ peer }) => !peers.has(peer));
+  const isFirst = others.length === inFlight.length;
+  const keptPercent = BigInt(100 - Math.min(...[...peers].map((peer) => terms.sharePercent(peer))));
   // One payment may use the whole wallet, which could otherwise back nothing while it is small. It may also use the
   // whole unbacked limit if the owner has asked for that payment.
-  if (keptPercent === 0n || (largest === undefined && purpose === 'invoice')) return undefined;
+  if (keptPercent === 0n || (isFirst && purpose === 'invoice')) return undefined;
   const kept = (free: bigint): bigint => (maxOf(free, 0n) * keptPercent) / 100n;
-  const withOne = largest && enforcement({ ...terms, htlcs: [...others, largest] });
-  const keptSat = withOne ? kept(withOne.availableSat - withOne.neededSat) : 0n;
+  const own = htlcs.filter(({ peer }) => peers.has(peer)).sort((a, b) => Number(b.amountMsat - a.amountMsat));
+  const withLargest = enforcement({ ...terms, htlcs: [...others, ...own.slice(0, 1)] });
+  const keptSat = isFirst ? 0n : kept(withLargest.availableSat - withLargest.neededSat);
   const { unbackedMsat } = enforcement({ ...terms, htlcs: others });
+  const shared = enforcement({ ...terms, htlcs, keptSat });
   const maxUnbackedMsat = terms.maxUnbackedMsat - kept(terms.maxUnbackedMsat - unbackedMsat);
-  return fits(enforcement({ ...terms, htlcs, keptSat, maxUnbackedMsat })) ? undefined : {};
+  return fits(shared) && shared.unbackedMsat <= maxUnbackedMsat ? undefined : {};
 }

@@ -37,6 +37,7 @@ import {
   hasOutput,
   htlcsAtStake,
   stakeIn,
+  withOneMoreOutput,
   type PeerStake,
 } from './htlcs-at-stake.ts';
 import { reserveRankOf, type ReserveGroup } from './reserve-groups.ts';
@@ -120,7 +121,7 @@ export class FeeReserve {
   constructor(options: FeeReserveOptions) {
     this.#options = options;
     this.#groups = new ChannelRanking(options.channels, reserveRankOf);
-    this.#feeratePerKw = options.store?.feeratePerKw() ?? MIN_FEERATE_PER_KW;
+    this.#feeratePerKw = Math.max(options.store?.feeratePerKw() ?? 0, MIN_FEERATE_PER_KW);
   }
 
   get feeratePerKw(): number {
@@ -226,6 +227,17 @@ export class FeeReserve {
     };
   }
 
+  /**
+   * Lists the channels in which our own payments must wait. Each output that we offer makes a force close more
+   * expensive, and the peer can hold it, so it must not take the backing from accepted HTLCs.
+   */
+  channelsWithoutRoom(): number[] {
+    const wider = (htlcs: readonly HtlcAtStake[]): Enforcement => this.#enforcement(htlcs.map(withOneMoreOutput));
+    if (wider(allHtlcs(this.#options.channels, [])).unbackedMsat === 0n) return [];
+    const { isCovered, shares } = wider(this.atStake());
+    return isCovered ? [] : [...shares].flatMap(([index, { isRequired }]) => (isRequired ? index : []));
+  }
+
   /** Returns the limits on the HTLCs of a new channel's peer, or undefined if the owner has set them. */
   newSlots(format: ChannelFormat, knowsOutputLimit: boolean, spentSat: Sat = 0n): HtlcSlots | undefined {
     if (this.#options.maxAcceptedHtlcs !== undefined) return undefined;
@@ -273,7 +285,7 @@ export class FeeReserve {
     if (wantedMsat < MIN_OUTPUT_MSAT) return wantedMsat;
     const [terms, htlcs] = [this.#terms(), this.atStake()];
     const totalMsat = sumOf(htlcs.map(({ amountMsat }) => amountMsat));
-    const shareMsat = (terms.maxUnbackedMsat * BigInt(terms.sharePercent(undefined))) / 100n;
+    const { maxPeerMsat: shareMsat = 0n } = terms;
     if (wantedMsat + totalMsat <= shareMsat) return wantedMsat;
     const isTaken = (amountMsat: Msat): boolean =>
       this.#payments(amountMsat, htlcs).some((each) => !shortage(terms, htlcs, { htlcs: [each], purpose: 'invoice' }));
@@ -341,9 +353,9 @@ export class FeeReserve {
     if (this.#groups.count('needsReserve') > 0 || this.neededSat() > 0n) {
       // If the backend has no estimate, keep the previous value.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
-      const feeratePerKw = Math.max(this.#floorPerKw, estimate * FEERATE_MULTIPLE);
-      if (feeratePerKw !== this.#feeratePerKw) this.#options.store?.setFeerate(feeratePerKw);
-      this.#feeratePerKw = feeratePerKw;
+      const beforePerKw = this.#feeratePerKw;
+      this.#feeratePerKw = Math.max(this.#floorPerKw, estimate * FEERATE_MULTIPLE);
+      if (this.#feeratePerKw !== beforePerKw) this.#options.store?.setFeerate(this.#feeratePerKw);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
     // Treat a shortfall in the fee reserve as a risk only if we see it at two consecutive blocks. An ordinary payment
@@ -395,6 +407,7 @@ export class FeeReserve {
       heldSat: this.#options.heldSat?.(),
       feeratePerKw: this.#feeratePerKw,
       maxUnbackedMsat: toMsat(this.maxUnbackedSat),
+      maxPeerMsat: (toMsat(this.maxUnbackedSat) * BigInt(peerShares.liquidityPercent)) / 100n,
       sharePercent: (peer) => (peer !== undefined && isOnlyPeer(peer) ? 100 : peerShares.liquidityPercent),
     };
   }

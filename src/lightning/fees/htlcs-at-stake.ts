@@ -15,6 +15,7 @@ import {
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
+import { htlcKey as locationKey } from '../payments/switch/htlc-key.ts';
 
 type Direction = 'offered' | 'received';
 
@@ -66,6 +67,13 @@ export function channelOutputs(channel: LiveChannel, numAdded: number = 0): Chan
   return { channelIndex, format, outputs: { now: own + received, max: own + Math.max(slots, received) } };
 }
 
+export const withOneMoreOutput = (htlc: HtlcAtStake): HtlcAtStake => ({
+  ...htlc,
+  channels: htlc.channels.map((each) =>
+    each.outputs ? { ...each, outputs: { ...each.outputs, max: each.outputs.max + 1 } } : each,
+  ),
+});
+
 const costFactorOf = ({ data }: LiveChannel): Sat =>
   worstCloseSat(formatOf(data), slotsOf(data.local, 'output'), MIN_FEERATE_PER_KW);
 
@@ -103,7 +111,7 @@ export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: re
     if (sides.length === 0 || isUndecided === true) return [];
     // In the next block, the node gives up on a forward whose outgoing HTLC is unresolved.
     const deadline = (incoming.cltvExpiry ?? Infinity) - (onward.length > 0 ? GIVE_UP_BLOCKS + 1 : 0);
-    const [peer, key] = [from?.nodeId, `${incoming.channelIndex}/${incoming.id}`];
+    const [peer, key] = [from?.nodeId, locationKey(incoming)];
     return {
       amountMsat,
       channels: sides,

@@ -1,6 +1,7 @@
 /** Stores the two facts beside channels and UTXOs that decide which HTLCs we accept, so that a restart keeps them. */
-import type { Sat } from '../../../protocols/units.ts';
+import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { atomically, type Database, type Migration } from '../../common/storage/database.ts';
+import { plainRows } from '../../common/storage/row-reader.ts';
 
 export const reserveMigrations: readonly Migration[] = [
   {
@@ -13,13 +14,26 @@ export const reserveMigrations: readonly Migration[] = [
         htlc TEXT PRIMARY KEY,
         amount_sat INTEGER NOT NULL,
         height INTEGER NOT NULL,
-        -- 1 once the owner has confirmed the loss, or has deposited as much.
-        is_confirmed INTEGER NOT NULL DEFAULT 0
+        -- 1 once the owner has confirmed the loss or has deposited as much, or the HTLC has ended without a loss.
+        is_confirmed INTEGER NOT NULL DEFAULT 0,
+        -- The deposit, which a reorg could remove.
+        deposit_txid TEXT,
+        deposit_height INTEGER
       ) STRICT;
-      CREATE INDEX unconfirmed_missed_htlcs ON missed_htlcs (amount_sat) WHERE is_confirmed = 0;
     `,
   },
 ];
+
+interface MissedRow {
+  readonly amount_sat: Sat;
+  readonly deposit_txid: DisplayTxid;
+  readonly deposit_height: number;
+}
+
+export interface Deposit {
+  readonly txid: DisplayTxid;
+  readonly height: number;
+}
 
 export class ReserveStore {
   readonly #database: Database;
@@ -30,7 +44,7 @@ export class ReserveStore {
   }
 
   feeratePerKw(): number | undefined {
-    return this.#database.get<{ feerate_per_kw: number }>('SELECT feerate_per_kw FROM reserve_feerate')?.feerate_per_kw;
+    return this.#read<{ feerate_per_kw: number }>('reserve_feerate', 'id')[0]?.feerate_per_kw;
   }
 
   setFeerate(feeratePerKw: number): void {
@@ -39,8 +53,7 @@ export class ReserveStore {
 
   /** Returns the total of the missed HTLCs that the owner has not confirmed. */
   missedSat(): Sat {
-    const sql = 'SELECT IFNULL(SUM(amount_sat), 0) AS total_sat FROM missed_htlcs WHERE is_confirmed = 0';
-    return this.#database.get<{ total_sat: Sat }>(sql)?.total_sat ?? 0n;
+    return sumOf(this.#read<MissedRow>('missed_htlcs', 'htlc', 'WHERE is_confirmed = 0').map((row) => row.amount_sat));
   }
 
   addMissed(htlc: string, amountSat: Sat, height: number): void {
@@ -52,9 +65,34 @@ export class ReserveStore {
     );
   }
 
-  /** Confirms the HTLCs that were missed before this height. */
-  confirmMissed(height: number = Number.MAX_SAFE_INTEGER): void {
-    this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE is_confirmed = 0 AND height < ?', height);
+  /** Confirms one missed HTLC, or all. */
+  confirmMissed(htlc?: string): void {
+    if (htlc === undefined) this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE is_confirmed = 0');
+    else this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE htlc = ?', htlc);
+  }
+
+  /** Confirms the HTLCs that were missed before this deposit. */
+  addDeposit({ txid, height }: Deposit): void {
+    const sql =
+      'UPDATE missed_htlcs SET is_confirmed = 1, deposit_txid = ?, deposit_height = ? WHERE is_confirmed = 0 AND height < ?';
+    this.#write(sql, txid, height, height);
+  }
+
+  depositsSince(height: number): Deposit[] {
+    const rows = this.#read<MissedRow>('missed_htlcs', 'htlc', 'WHERE deposit_height >= ?', height);
+    return rows.map((row) => ({ txid: row.deposit_txid, height: row.deposit_height }));
+  }
+
+  removeDeposit(txid: DisplayTxid): void {
+    this.#write(
+      'UPDATE missed_htlcs SET is_confirmed = 0, deposit_txid = NULL, deposit_height = NULL WHERE deposit_txid = ?',
+      txid,
+    );
+  }
+
+  #read<Row extends object>(table: string, key: string, filter: string = '', ...values: readonly number[]): Row[] {
+    const rows = this.#database.all<Row>(`SELECT * FROM ${table} ${filter}`, ...values);
+    return plainRows<Row>(table, [key as keyof Row & string]).all(this.#database, rows);
   }
 
   #write(sql: string, ...values: readonly (string | number | bigint)[]): void {

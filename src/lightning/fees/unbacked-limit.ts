@@ -5,6 +5,7 @@
  * HTLCs expire one after another, and take them all at the end.
  */
 import { Transaction } from 'bitcoinjs-lib';
+import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, toSatCeil, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -12,6 +13,8 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import { htlcKey } from '../payments/switch/htlc-key.ts';
+import type { Stream } from '../streams/stream.ts';
 import type { PeerStake } from './htlcs-at-stake.ts';
 import type { ReserveStore } from './reserve-store.ts';
 
@@ -21,10 +24,14 @@ import type { ReserveStore } from './reserve-store.ts';
  */
 const TOLERATED_SAT: Sat = 10_000n;
 
+/** A deeper reorg stops the node. */
+const MAX_REORG_BLOCKS = 144;
+
 export interface UnbackedLimitOptions {
   readonly maxUnbackedSat: Sat;
   readonly store: ReserveStore;
   readonly channels: Pick<ChannelManager, 'where'>;
+  readonly streams: { all(): readonly Stream[] };
   readonly wallet: () => Pick<Wallet, 'reports'>;
   readonly atStake: () => readonly PeerStake[];
   readonly height: () => number;
@@ -39,11 +46,17 @@ const closingTxids = ({ data: { fundingSpend, outputs } }: LiveChannel): Display
   ...outputs.flatMap(({ spend }) => (spend ? displayTxid(spend.txid) : [])),
 ];
 
+const streamTxids = (stream: Stream): DisplayTxid[] =>
+  [stream.spend?.txid, stream.role === 'payer' ? stream.sweepTxid : undefined].flatMap((txid) =>
+    txid ? displayTxid(txid) : [],
+  );
+
 /** Takes part in every turn, after the chain feed. */
 export class UnbackedLimit {
   readonly #options: UnbackedLimitOptions;
   #missedSat: Sat;
   #checkedHeight: number | undefined;
+  #averted: string[] = [];
 
   constructor(options: UnbackedLimitOptions) {
     this.#options = options;
@@ -52,6 +65,10 @@ export class UnbackedLimit {
 
   get sat(): Sat {
     return this.#missedSat >= TOLERATED_SAT ? 0n : maxOf(this.#options.maxUnbackedSat - this.#missedSat, 0n);
+  }
+
+  get hasAny(): boolean {
+    return this.#missedSat > 0n;
   }
 
   /** Restores the whole limit, and returns the losses that had lowered it. */
@@ -63,13 +80,21 @@ export class UnbackedLimit {
     return missedSat;
   }
 
+  /** Must be called within a turn when an accepted HTLC can no longer be lost, even if its deadline has passed. */
+  averted(incoming: HtlcLocation): void {
+    if (this.hasAny) this.#averted.push(htlcKey(incoming));
+  }
+
   persist(): void {
     const { store, atStake } = this.#options;
     const height = this.#options.height();
-    if (height === this.#checkedHeight) return;
-    if (this.#missedSat > 0n && this.#hasDeposit(height)) store.confirmMissed(height);
-    for (const { key, amountMsat, deadline = Infinity } of atStake())
-      if (key !== undefined && height >= deadline) store.addMissed(key, toSatCeil(amountMsat), height);
+    if (height === this.#checkedHeight && this.#averted.length === 0) return;
+    if (height !== this.#checkedHeight) {
+      this.#followDeposits(height);
+      for (const { key, amountMsat, deadline = Infinity } of atStake())
+        if (key !== undefined && height >= deadline) store.addMissed(key, toSatCeil(amountMsat), height);
+    }
+    for (const key of this.#averted.splice(0)) store.confirmMissed(key);
     [this.#missedSat, this.#checkedHeight] = [store.missedSat(), height];
   }
 
@@ -84,15 +109,23 @@ export class UnbackedLimit {
   }
 
   reset(): void {
-    [this.#missedSat, this.#checkedHeight] = [this.#options.store.missedSat(), undefined];
+    [this.#missedSat, this.#checkedHeight, this.#averted] = [this.#options.store.missedSat(), undefined, []];
   }
 
   /** Anybody can send funds to the wallet, so a deposit counts only if it makes up for the loss. */
-  #hasDeposit(height: number): boolean {
-    const { channels, wallet } = this.#options;
-    const isClose = (txid: DisplayTxid): boolean => channels.where(isSpent).flatMap(closingTxids).includes(txid);
-    return wallet()
-      .reports.movementsAt(height)
-      .some(({ txid, receivedSat, spentSat }) => receivedSat - spentSat >= this.#missedSat && !isClose(txid));
+  #followDeposits(height: number): void {
+    const { store, channels, streams, wallet } = this.#options;
+    const { reports } = wallet();
+    for (const deposit of store.depositsSince(height - MAX_REORG_BLOCKS))
+      if (!reports.movementsAt(deposit.height).some(({ txid }) => txid === deposit.txid))
+        store.removeDeposit(deposit.txid);
+    const missedSat = store.missedSat();
+    if (missedSat === 0n) return;
+    const ownTxids = (): DisplayTxid[] => [
+      ...channels.where(isSpent).flatMap(closingTxids),
+      ...streams.all().flatMap(streamTxids),
+    ];
+    for (const { txid, receivedSat, spentSat } of reports.movementsAt(height))
+      if (receivedSat - spentSat >= missedSat && !ownTxids().includes(txid)) store.addDeposit({ txid, height });
   }
 }

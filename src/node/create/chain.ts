@@ -55,6 +55,7 @@ export function createChain(
   const unbackedLimit: UnbackedLimit = new UnbackedLimit({
     ...common,
     maxUnbackedSat,
+    streams,
     atStake: () => reserve.atStake(),
     height: () => feed.height,
   });

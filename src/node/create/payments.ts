@@ -82,6 +82,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
     chainHash: options.chainHash,
     router,
     isGraphLoading: () => gossip.progress.isLoading,
+    losses: earlier.unbackedLimit,
     refusesSpontaneous: options.refusesSpontaneous,
     peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
     awaitsPeer: (channelIndex) => waking.isAwaitedAtStart(channelIndex),
@@ -91,6 +92,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
       updates,
       channelPolicy,
       risk,
+      reserve: earlier.reserve,
       graph: gossip.store.graph,
       featuresOf(id) {
         const said = peers.features(id);

@@ -14,7 +14,11 @@ type Before = (mesh: Mesh) => Promise<void>;
 
 /** payer -> forwarder -> payee, with the daemon's cltv_expiry_delta. `other` has a channel to the forwarder too. */
 export async function openLine(seed: string, before: Before = async () => {}) {
-  const mesh = await Mesh.create({ seed, nodes: ['payer', 'forwarder', 'payee', 'other'] });
+  const mesh = await Mesh.create({
+    seed,
+    nodes: ['payer', 'forwarder', 'payee', 'other'],
+    policyOf: () => ({ maxAcceptedHtlcs: 483 }),
+  });
   const [payer, forwarder, payee, other] = mesh.nodes as [MeshNode, MeshNode, MeshNode, MeshNode];
   forwarder.crash();
   forwarder.forwarding = { cltvExpiryDelta: 80 };

@@ -256,6 +256,8 @@ export class FakeNode {
       isPaused: () => false,
       mayForward: () => true,
       slotKind: () => 'any',
+      paymentSlot: () => 'any',
+      acceptedSlots: () => 483,
       slots: () => ({ total: 483, free: 483 }),
       freeMsat: () => 1_000_000_000n,
       inboundCandidates: (fits) =>

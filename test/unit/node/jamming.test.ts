@@ -64,9 +64,11 @@ describe.each(isThorough ? [8, 483] : [8])('a channel with %i slots', (slots) =>
   const share = Math.floor(slots / 2);
 
   it('is filled by held HTLCs without the limits, while other channels carry on', async () => {
-    const { mallory, alice, carol, dave, pay, forwards, states, end } = await setUp(slots, NO_LIMITS);
+    const { mesh, mallory, alice, carol, dave, pay, forwards, states, end } = await setUp(slots, NO_LIMITS);
     await pay(mallory, carol, { count: slots, isHeld: true });
     expect(await states()).toEqual(times(slots, 'offered'));
+    // Until they count as held, a forward would wait for one of them to end.
+    await mesh.runFor(90_000);
     expect([await pay(alice, carol), await pay(alice, dave)]).toEqual([['failed'], ['succeeded']]);
     const [refused] = await forwards('failed');
     expect([refused?.failureCode, refused?.limit]).toEqual(['temporary_channel_failure', undefined]);

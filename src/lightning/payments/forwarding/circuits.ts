@@ -96,11 +96,10 @@ export class Circuits {
     return circuit?.actor.data;
   }
 
-  /** Given the outgoing HTLC of a forward, returns the expiry of the incoming HTLC. Works for failed forwards too. */
-  upstreamExpiry(outgoing: HtlcLocation): number | undefined {
+  /** Given the outgoing HTLC of a forward, returns the incoming HTLC. Works for failed forwards too. */
+  incomingOf(outgoing: HtlcLocation): CircuitData['incoming'] | undefined {
     const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
-    return (live ?? this.#options.store.failedByOutgoingHtlc(outgoing.channelIndex, outgoing.id))?.data.incoming
-      .cltvExpiry;
+    return (live ?? this.#options.store.failedByOutgoingHtlc(outgoing.channelIndex, outgoing.id))?.data.incoming;
   }
 
   /**

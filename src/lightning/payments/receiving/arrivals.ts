@@ -82,11 +82,11 @@ export function useOf(payload: FinalPayload, find: () => LiveInvoice | undefined
   return { purpose, earlierParts, isUndecided: isShort && (state === 'open' || state === 'collecting') };
 }
 
-/** Returns whether the channel has as many HTLCs of incomplete AMP sets as we hold. */
-export function isCrowded(invoices: Iterable<LiveInvoice>, channelIndex: number): boolean {
+/** Returns whether the channel has as many HTLCs of incomplete AMP sets as we hold: at most half of its slots. */
+export function isCrowded(invoices: Iterable<LiveInvoice>, channelIndex: number, numSlots: number): boolean {
   let count = 0;
   for (const { actor } of invoices)
     if (actor.state === 'collecting' && actor.data.amp !== undefined)
       count += actor.data.parts.filter((part) => part.channelIndex === channelIndex).length;
-  return count >= MAX_WAITING_AMP_HTLCS;
+  return count >= Math.min(MAX_WAITING_AMP_HTLCS, numSlots / 2);
 }

@@ -241,7 +241,9 @@ export class InvoiceRegistry {
       payment: paymentData,
       deduction: extraFeeMsat === undefined ? undefined : { extraFeeMsat, allowedMsat: allowed() },
       isLost: isLost(invoice, directory),
-      isCrowded: part.amp !== undefined && isCrowded(this.#live.values(), channelIndex),
+      isCrowded:
+        part.amp !== undefined &&
+        isCrowded(this.#live.values(), channelIndex, directory.acceptedSlots(channelIndex, part.amountMsat)),
       blockHeight,
       nowMs,
     });

@@ -86,8 +86,15 @@ export class PartSender {
     const found = this.#live.byReference(reference);
     if (found === undefined) return false;
     const report = notSent(found.part.route, code, reason);
+    // Another part has taken the last slot. If we keep the channel, the next search makes the payment wait for it.
+    const isFull = (): boolean =>
+      this.#options.directory.fullChannels('output').includes(found.part.route.hops[0]?.shortChannelId ?? 0n);
+    if (code === 'htlc_too_many' && !found.payment.search.guided && isFull()) {
+      this.#busy.ended(found, report.outcome);
+      this.#partFailed(found, { failure: report.failure, mayRetry: true, isUnknownToPayee: false });
+    }
     // A validating signer's limit and its absence apply to every route.
-    if (code !== 'signer_limit' && code !== 'signer_unreachable') this.#failed(found, report);
+    else if (code !== 'signer_limit' && code !== 'signer_unreachable') this.#failed(found, report);
     else {
       this.#busy.ended(found, report.outcome);
       this.#notSent(found, { code, message: reason });

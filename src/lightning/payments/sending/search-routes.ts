@@ -100,7 +100,7 @@ export function searchRoutes(
     if (best === undefined) return { type: 'routeBusy' };
     const slotOf = ({ hops: [first], totalAmountMsat }: Route) => {
       const shortChannelId = first?.shortChannelId ?? 0n;
-      return { shortChannelId, slot: directory.slotKind(shortChannelId, totalAmountMsat) };
+      return { shortChannelId, slot: directory.paymentSlot(shortChannelId, totalAmountMsat) };
     };
     const blockedIn = ({ parts }: FoundParts) =>
       parts

@@ -19,6 +19,8 @@ import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
 import type { ChannelTest } from '../../channels/channel-table.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { FeeReserve } from '../../fees/fee-reserve.ts';
+import { hasOutput } from '../../fees/htlcs-at-stake.ts';
 import type { DelayedUpdate } from '../../gossip/announcer.ts';
 import type { ChannelUpdates } from '../../gossip/own/channel-updates.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
@@ -35,6 +37,7 @@ export interface DirectoryOptions {
   readonly graph: ChannelGraph;
   readonly channelPolicy: ChannelPolicy;
   readonly risk: Pick<RiskAccount, 'isCrowdedOut' | 'mayAccept' | 'mayForward'>;
+  readonly reserve?: Pick<FeeReserve, 'channelsWithoutRoom'>;
   /**
    * Returns a node's feature bits. For a peer, they come from its `init` message. For any other node, they come from
    * its `node_announcement`.
@@ -145,8 +148,15 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       const channel = channels.get(channelIndex);
       return channel === undefined || options.risk.mayForward(channel, forward, asked, mayWait);
     },
-    slotKind: (id, amountMsat) =>
-      slotKindOf((typeof id === 'number' ? channels.get(id) : answering(id))?.data.remote, amountMsat),
+    slotKind: (channelIndex, amountMsat) => slotKindOf(channels.get(channelIndex)?.data.remote, amountMsat),
+    paymentSlot(scid, amountMsat) {
+      const channel = answering(scid);
+      return channel && hasOutput(channel, amountMsat) ? 'output' : slotKindOf(channel?.data.remote, amountMsat);
+    },
+    acceptedSlots(channelIndex, amountMsat) {
+      const { local } = channels.get(channelIndex)?.data ?? {};
+      return local === undefined ? 0 : slotsOf(local, slotKindOf(local, amountMsat));
+    },
     slots(channelIndex, kind) {
       const { data, htlcs } = channels.get(channelIndex) ?? {};
       if (data?.remote === undefined || htlcs === undefined) return { total: 0, free: 0 };
@@ -160,7 +170,10 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     fullChannels(kind) {
       // While our chain tip is stale, report every channel as full so that payments wait. An HTLC expiry computed from
       // a stale tip may already be in the past, and offering such an HTLC would cause a force close.
-      return channels.where(isChainOld() ? takesPayments : isBusy[kind]).flatMap(({ data }) => ownIdOf(data) ?? []);
+      const full = channels.where(isChainOld() ? takesPayments : isBusy[kind]);
+      const indexes = kind === 'output' ? (options.reserve?.channelsWithoutRoom() ?? []) : [];
+      const unbacked = indexes.flatMap((index) => channels.get(index) ?? []).filter(takesPayments);
+      return [...new Set([...full, ...unbacked])].flatMap(({ data }) => ownIdOf(data) ?? []);
     },
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);

@@ -114,15 +114,19 @@ export interface ChannelDirectory {
     asked: () => readonly OutgoingHtlc[],
     mayWait?: boolean,
   ): boolean | 'wait';
-  /** Returns the kind of slot that an HTLC needs in the channel with this index or short channel id. */
-  slotKind(channel: number | bigint, amountMsat: Msat): SlotKind;
+  /** Returns the kind of slot that the channel's peer requires for an HTLC. */
+  slotKind(channelIndex: number, amountMsat: Msat): SlotKind;
+  /** Like `slotKind`, for our own payment. An output in our commitment also needs room in the fee reserve. */
+  paymentSlot(shortChannelId: bigint, amountMsat: Msat): SlotKind;
+  /** Returns how many HTLCs of this amount we accept at once in a channel. */
+  acceptedSlots(channelIndex: number, amountMsat: Msat): number;
   /** Returns how many HTLCs of this kind the channel's peer accepts at once, and how many more we may offer now. */
   slots(channelIndex: number, kind: SlotKind): { readonly total: number; readonly free: number };
   /** Returns the amount that we could send over the channel now, ignoring the limit on HTLC slots. */
   freeMsat(channelIndex: number): Msat;
   /**
    * Returns the short channel ids of the channels that are usable but cannot add an HTLC right now. Such a channel is
-   * waiting for a free slot of this kind or for the end of quiescence. While our chain tip is stale, every usable channel
+   * waiting for a free slot of this kind, for room in the fee reserve, or for the end of quiescence. While our chain tip is stale, every usable channel
    * counts as full.
    */
   fullChannels(kind: SlotKind): readonly bigint[];

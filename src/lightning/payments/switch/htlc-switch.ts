@@ -1,8 +1,10 @@
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
+import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
 import type { NodeSigner } from '../../../bitcoin/keys/signer-api.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../../common/runtime/turn.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import type { UnbackedLimit } from '../../fees/unbacked-limit.ts';
 import type { Spenders } from '../budgets/budget.ts';
 import { Circuits } from '../forwarding/circuits.ts';
 import type { ForwardQueueOptions } from '../forwarding/forward-queue.ts';
@@ -47,6 +49,7 @@ export interface HtlcSwitchOptions
    * if `work` throws or the turn is discarded.
    */
   readonly inTurn: Dispatcher['inTurn'];
+  readonly losses?: Pick<UnbackedLimit, 'hasAny' | 'averted'>;
   /** If true, keysend and AMP payments without an invoice fail. */
   readonly refusesSpontaneous?: boolean | undefined;
   /** Publishes a notice. Called once the turn that produced the notice is on disk. Must not throw. */
@@ -156,7 +159,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
-    return this.#circuits.upstreamExpiry({ channelIndex, id });
+    return this.#circuits.incomingOf({ channelIndex, id })?.cltvExpiry;
   }
 
   handle(event: PaymentsEvent, turn: Turn): void {
@@ -298,6 +301,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       }
       case 'htlcFailed': {
         const htlc = { channelIndex, id: notice.htlc.id };
+        this.#endedUnpaid(htlc);
         if (circuits.failed(htlc, notice.removal)) return;
         payments.failed(htlc, notice.removal);
         this.watch.tell({ type: 'failed', outgoing: htlc });
@@ -305,6 +309,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       }
       case 'htlcReturned': {
         const htlc = { channelIndex, id: notice.htlc.id };
+        this.#endedUnpaid(htlc);
         if (circuits.returned(htlc, notice.code)) return;
         payments.returned(htlc, notice.code);
         this.watch.tell({ type: 'failed', outgoing: htlc });
@@ -312,6 +317,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       }
       case 'htlcEnded': {
         const htlc = { channelIndex, id: notice.htlc.id };
+        if (notice.removal.kind === 'fulfilled') this.#options.losses?.averted(htlc);
         this.#upstream.ended(htlc);
         this.watch.tell({ type: 'ended', incoming: htlc, isPaid: notice.removal.kind === 'fulfilled' });
         this.interceptor.ended(htlc);
@@ -319,5 +325,11 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
         if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
       }
     }
+  }
+
+  /** A forward whose outgoing HTLC has ended without a preimage has lost nothing. */
+  #endedUnpaid(outgoing: HtlcLocation): void {
+    const incoming = this.#options.losses?.hasAny === true ? this.#circuits.incomingOf(outgoing) : undefined;
+    if (incoming !== undefined) this.#options.losses?.averted(incoming);
   }
 }

@@ -124,7 +124,7 @@ describe('a just-in-time sale', () => {
   ])(
     'with %d sat funds a channel only if the rest can enforce a large payment in both channels',
     async (sat, status, count) => {
-      const market = await Market.open({ coinsSat: [sat] });
+      const market = await Market.open({ coinsSat: [sat], policyOf: () => ({ maxAcceptedHtlcs: 483 }) });
       expect(await market.pay(await (await market.client()).jitInvoice(500_000_000n))).toEqual([status]);
       expect(market.fundings).toHaveLength(count);
     },
@@ -200,7 +200,9 @@ describe('a dishonest client', () => {
   });
 
   it('burns no more than was counted by force closing with parts below its dust limit', async () => {
-    const market = await Market.open({ policyOf: (name) => (name === 'client1' ? { dustLimitSatoshis: 1_000n } : {}) });
+    const market = await Market.open({
+      policyOf: (name) => (name === 'client1' ? { dustLimitSatoshis: 1_000n, maxAcceptedHtlcs: 483 } : {}),
+    });
     await market.mesh.chain.setFees({ estimate: 253 });
     const beforeSat = market.walletSat;
     const client = await market.client();

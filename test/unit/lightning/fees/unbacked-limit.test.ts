@@ -25,6 +25,7 @@ function setUp(amountsSat: bigint[], maxUnbackedSat = 250_000n) {
         alarms,
         store: new ReserveStore(database),
         channels: channelsOf([closed]),
+        streams: { all: () => [] },
         wallet: () => ({ reports: { movementsAt: (height: number) => world.movements[height] ?? [] } }),
         atStake: () => htlcs,
         height: () => world.height,

@@ -35,6 +35,7 @@ class Hub {
     const channels = {
       all: () => this.#channels.map(({ channel }) => channel).values(),
       get: (index: number) => this.#channels[index]?.channel,
+      ofPeer: (peer: string) => this.#channels.flatMap(({ channel }) => (channel.nodeId === peer ? channel : [])),
       ...channelLookups(() => this.#channels.map(({ channel }) => channel)),
     };
     const accepted = () => (this.listings++, this.#accepted);
@@ -48,7 +49,8 @@ class Hub {
           channels,
           accepted,
           wallet,
-          maxUnbackedSat: 250_000n,
+          clock: { now: () => 0 },
+          maxUnbackedSat: () => 250_000n,
         } as unknown as FeeReserveOptions),
         blockHeight: () => 100,
         accepted,

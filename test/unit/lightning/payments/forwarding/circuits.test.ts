@@ -115,7 +115,7 @@ describe('a forward', () => {
       circuits.received(incoming(0), () => undefined),
       commit(),
       told(),
-      circuits.upstreamExpiry(outgoing(0)),
+      circuits.incomingOf(outgoing(0))?.cltvExpiry,
     ]).toEqual([true, [], ['offered'], 700]);
     expect([circuits.fulfilled(outgoing(0), preimage), commit()]).toEqual([true, ['fulfill 0']]);
     clock.advance(5);
@@ -128,7 +128,7 @@ describe('a forward', () => {
       circuits.failed(outgoing(0), failed),
       circuits.returned(outgoing(0), 'temporary_channel_failure'),
     ];
-    expect([answers.includes(true), circuits.live.size, circuits.upstreamExpiry(outgoing(0))]).toEqual([
+    expect([answers.includes(true), circuits.live.size, circuits.incomingOf(outgoing(0))?.cltvExpiry]).toEqual([
       false,
       0,
       undefined,
@@ -175,12 +175,12 @@ describe('a forward', () => {
     turn.discard();
     circuits.reset();
     commit();
-    expect([[...circuits.live.keys()], circuits.asked(), circuits.upstreamExpiry(outgoing(1)), store.saved]).toEqual([
-      ['1/0'],
-      [],
-      undefined,
-      ['offered'],
-    ]);
+    expect([
+      [...circuits.live.keys()],
+      circuits.asked(),
+      circuits.incomingOf(outgoing(1))?.cltvExpiry,
+      store.saved,
+    ]).toEqual([['1/0'], [], undefined, ['offered']]);
     expect([circuits.queue.lanes.of('up', 2, 100_000n).count, circuits.failed(outgoing(0), failed), commit()]).toEqual([
       1,
       true,
@@ -194,7 +194,10 @@ describe('a forward', () => {
     commit();
     world.offered = [{ id: 8n, onionRoutingPacket: filled(1) }];
     circuits.reconcile();
-    expect([commit(), circuits.upstreamExpiry(outgoing(8))]).toEqual([['fail 0 temporary_channel_failure'], 700]);
+    expect([commit(), circuits.incomingOf(outgoing(8))?.cltvExpiry]).toEqual([
+      ['fail 0 temporary_channel_failure'],
+      700,
+    ]);
   });
 
   it('masks its failure at the introduction node, and passes a path key on', () => {
@@ -249,11 +252,9 @@ describe('a forward', () => {
     circuits.returned(outgoing(0), 'permanent_channel_failure');
     circuits.ended(incoming(0), failed);
     commit();
-    expect([circuits.upstreamExpiry(outgoing(0)), circuits.fulfilled(outgoing(0), preimage), commit()]).toEqual([
-      700,
-      true,
-      [],
-    ]);
+    expect([circuits.incomingOf(outgoing(0))?.cltvExpiry, circuits.fulfilled(outgoing(0), preimage), commit()]).toEqual(
+      [700, true, []],
+    );
     expect(notices.at(-1)).toMatchObject({ isCertain: true, amountMsat: 100_000n });
     expect(told()).toEqual(['offered', 'failed', 'lost', 'loss']);
   });
@@ -349,7 +350,7 @@ describe('a forward that has to wait', () => {
       world.awaited = [2];
       circuits.received(incoming(0), () => requestOf(0, { amountMsat }));
       circuits.returned(outgoing(0), 'temporary_channel_failure');
-      expect([commit(), circuits.upstreamExpiry(outgoing(0))]).toEqual([[], undefined]);
+      expect([commit(), circuits.incomingOf(outgoing(0))?.cltvExpiry]).toEqual([[], undefined]);
       world.awaited = [];
       if (offline) channels[offline - 1].isOffline = true;
       circuits.queue.continuePaused();

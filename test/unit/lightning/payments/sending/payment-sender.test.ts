@@ -26,7 +26,7 @@ const noRoute = (reason = 'disconnected', ruledOut = {}) => ({
   message: '',
   ruledOut: { local_balance: 0, local_offline: 0, local_htlc_limits: 0, ...ruledOut },
 });
-const slotKind = (_channel: bigint, amountMsat: bigint) => (amountMsat < 354_000n ? 'any' : 'output');
+const paymentSlot = (_channel: bigint, amountMsat: bigint) => (amountMsat < 354_000n ? 'any' : 'output');
 const htlc = (id: number) => ({ channelIndex: 1, id: BigInt(id) });
 const planOf = (seed: number, amountMsat = 1_000n) =>
   planKeysend({ nodeId: peer, amountMsat }, () => filled(seed), { nowMs: 0, blockHeight: 500 });
@@ -77,7 +77,7 @@ function setUp() {
       channels: () => [],
       numUsable: () => 0,
       fullChannels: (slot) => (slot === 'any' ? world.full : [...world.full, ...world.fullOfOutputs]),
-      slotKind,
+      paymentSlot,
       isPaused: () => world.isPaused,
       byShortChannelId: (id) => (id === 1n ? { channelIndex: 1 } : undefined),
       offeredHtlcs: () => world.offered,
@@ -371,7 +371,7 @@ describe('the search for routes', () => {
     const directory = {
       blockHeight: () => 500,
       numUsable: () => usable,
-      slotKind,
+      paymentSlot,
       channels: () => Array.from({ length: usable }, () => ({ isUsable: true })),
     };
     const payment = {

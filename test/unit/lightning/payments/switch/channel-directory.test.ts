@@ -156,7 +156,7 @@ describe('a channel, as payments see it,', () => {
     const kinds = [
       directory.slotKind(1, 545_999n),
       directory.slotKind(1, 546_000n),
-      directory.slotKind(1n, 546_000n),
+      directory.paymentSlot(1n, 546_000n),
       directory.slotKind(2, 546_000n),
     ];
     expect(kinds).toEqual(['any', 'output', 'output', 'any']);
