@@ -66,9 +66,10 @@ export function shortage(
   if (keptPercent === 0n || (isFirst && purpose === 'invoice')) return undefined;
   const kept = (free: bigint): bigint => (maxOf(free, 0n) * keptPercent) / 100n;
   const own = htlcs.filter(({ peer }) => peers.has(peer)).sort((a, b) => Number(b.amountMsat - a.amountMsat));
-  const withLargest = enforcement({ ...terms, htlcs: [...others, ...own.slice(0, 1)] });
-  const keptSat = isFirst ? 0n : kept(withLargest.availableSat - withLargest.neededSat);
-  const { unbackedMsat } = enforcement({ ...terms, htlcs: others });
+  const { availableSat, neededSat, unbackedMsat } = enforcement({ ...terms, htlcs: others });
+  const keptSat = isFirst
+    ? 0n
+    : kept(availableSat - neededSat - enforcement({ ...terms, htlcs: own.slice(0, 1) }).worstSat);
   const shared = enforcement({ ...terms, htlcs, keptSat });
   const maxUnbackedMsat = terms.maxUnbackedMsat - kept(terms.maxUnbackedMsat - unbackedMsat);
   return fits(shared) && shared.unbackedMsat <= maxUnbackedMsat ? undefined : {};

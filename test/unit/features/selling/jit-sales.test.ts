@@ -201,7 +201,7 @@ describe('a dishonest client', () => {
 
   it('burns no more than was counted by force closing with parts below its dust limit', async () => {
     const market = await Market.open({
-      policyOf: (name) => (name === 'client1' ? { dustLimitSatoshis: 1_000n, maxAcceptedHtlcs: 483 } : {}),
+      policyOf: (name) => ({ maxAcceptedHtlcs: 483, ...(name === 'client1' && { dustLimitSatoshis: 1_000n }) }),
     });
     await market.mesh.chain.setFees({ estimate: 253 });
     const beforeSat = market.walletSat;
