@@ -255,7 +255,10 @@ describe('a node that cannot pay for the largest commitment', () => {
   });
 
   it('needs the reserve of a zero-fee channel in one UTXO, which a withdrawal then leaves whole', async () => {
-    const mesh = await meshOf('single', ['payer', 'node'], { zeroFee: true });
+    const mesh = await meshOf('single', ['payer', 'node'], {
+      zeroFee: true,
+      policyOf: () => ({ maxAcceptedHtlcs: 114 }),
+    });
     const [payer, node] = [mesh.named('payer'), mesh.named('node')];
     await openBetween(mesh, payer, node, 1_000_000n, 0n);
     await withCoins(mesh, node, [60_000n, 60_000n, 60_000n]);

@@ -126,7 +126,7 @@ describe('the search', () => {
     expect(out).toContain(`runnel audit view ${join(folder, audits[0]!)}`);
     expect(verifyTexts(readFileSync(join(folder, audits[0]!), 'utf8').trimEnd().split('\n')).failure).toBeUndefined();
     const seeds = await simulate(file, '--seed', '40', '--seeds', '2', '--keep-going');
-    expect(seeds.err).toMatch(/^seed 40 fails: bob exceeded/m);
+    expect(seeds.err).toMatch(/^seed 40 fails: bob has more than 250000 sat in unbacked HTLCs/m);
     expect(seeds.out).toContain('These seeds failed: 40, 41\n');
   });
 

@@ -9,6 +9,7 @@ import {
   type BlockFacts,
   type ChannelFacts,
   type HtlcFacts,
+  totalLimit,
 } from '../../src/devnet/testing/hostile/verdict/lost-htlcs.ts';
 import { BESIDE_THE_SUM, ROWS, type Row } from '../../src/devnet/testing/hostile/verdict/rows.ts';
 import { moneyFaults } from '../../src/devnet/testing/hostile/verdict/verdict.ts';
@@ -155,7 +156,7 @@ describe('the sum of lost HTLCs', () => {
       const channels = [{ channelIndex: indexes[place]!, capacitySat: 1_000_000n }];
       return { what: 'of a payment', amountSat, row, htlc: { hash: String(place), arrival, channels } };
     });
-    return moneyFaults('bob', losses, htlcLimits(losses));
+    return moneyFaults('bob', losses, [...htlcLimits(losses), totalLimit(losses, 0n)]);
   }
 
   it.each([

@@ -188,11 +188,16 @@ function allocation(terms: EnforcementTerms, required: ReadonlySet<number>): Enf
   const [singles, shares] = [ofRequired ?? new Singles(utxos), new Map<number, ChannelShare>()];
   const availableSat = worthForFees(utxos, feeratePerKw, maxFeeInputs(formats)) - keptSat;
   let [leftSat, isBacked] = [availableSat, true];
+  const lackingBaseSat = (cost: ChannelCost): Sat => maxOf(lackingSatOf(cost) - cost.worstPaddingSat, 0n);
+  let laterBasesSat = sumOf(costs.map(lackingBaseSat));
   for (const cost of costs) {
     const { channelIndex, baseSat, presentPaddingSat } = cost;
     const isRequired = required.has(channelIndex);
-    leftSat -= lackingSatOf(cost);
-    isBacked &&= leftSat >= 0n && ((isRequired && ofRequired !== undefined) || singles.keep(lackingSingleSat(cost)));
+    [leftSat, laterBasesSat] = [leftSat - lackingSatOf(cost), laterBasesSat - lackingBaseSat(cost)];
+    // Funds for padding that we need not back must not keep us from closing a channel whose peer is merely offline.
+    isBacked &&=
+      leftSat >= (isRequired ? 0n : laterBasesSat) &&
+      ((isRequired && ofRequired !== undefined) || singles.keep(lackingSingleSat(cost)));
     const neededSat = isRequired ? worstSatOf(cost) : baseSat + presentPaddingSat;
     shares.set(channelIndex, {
       isBacked,

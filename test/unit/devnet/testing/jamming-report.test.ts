@@ -21,7 +21,7 @@ describe('the report on jamming', () => {
       },
       steps: [
         { hold: { node: 'trudy', pauseMs: 1_000 } },
-        { flood: { from: 'mallory', to: 'trudy', count: 4, pauseMs: 3_000 } },
+        { flood: { from: 'mallory', to: 'trudy', count: 4, pauseMs: 95_000 } },
         pay,
         pay,
       ],

@@ -82,7 +82,9 @@ export class LiveChecks {
     const end = this.#world.victimsEnd(peer);
     const hasRoom = (): boolean =>
       [peer.spendableMsat, peer.receivableMsat].every((msat) => msat > toMsat(SMALL.sat) * 2n);
-    return peer.answers && peer.isUsable && end?.isUsable === true && end.htlcs.size === 0 && hasRoom();
+    // A pending update_fee may take the room that the channel seems to have.
+    const isQuiet = end?.isUsable === true && end.htlcs.size === 0 && end.data.feeUpdates.length === 0;
+    return peer.answers && peer.isUsable && isQuiet && hasRoom();
   }
 
   /** These are the cases of docs/operating/jamming.md, "What it does not stop", and a loss. */
