@@ -3,4 +3,4 @@ export const slotsText = (limits: {
   readonly maxAcceptedHtlcs: number;
   readonly maxHtlcOutputs?: number | undefined;
 }): string =>
-  `${limits.maxAcceptedHtlcs}${limits.maxHtlcOutputs === undefined ? '' : ` (${limits.maxHtlcOutputs} above dust)`}`;
+  `${limits.maxAcceptedHtlcs}${limits.maxHtlcOutputs === undefined ? '' : `, at most ${limits.maxHtlcOutputs} non-dust`}`;

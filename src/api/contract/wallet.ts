@@ -189,7 +189,7 @@ export const walletMethods = {
     summary: 'Accept unbacked HTLCs again after a loss',
     description:
       'Use this after the alarm unbacked_stopped. The node then again accepts HTLCs that its wallet could not ' +
-      'enforce, and so can lose channel.max_unbacked_sat once more. A deposit is safer.',
+      'enforce, and so can lose channel.max_unbacked_sat once more. A single deposit of the lost amount has the same effect, and is safer.',
     http: { method: 'POST', path: '/v1/wallet/confirmloss', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({}),

@@ -378,7 +378,8 @@ export class FeeReserve {
       : 'a force close may not confirm in time, and the node rejects HTLCs beyond channel.max_unbacked_sat';
     const hasZeroFee = this.#groups.count('zeroFee') > 0;
     const more = hasZeroFee ? '; without UTXOs it cannot force close a channel with zero-fee commitments' : '';
-    alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
+    const rejected = this.#refusal ? `; an HTLC that it has rejected needed ${formatSat(this.#refusal.neededSat)}` : '';
+    alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}${rejected}`, isMild });
   }
 
   #isMet({ neededSat, singlesSat }: Need): boolean {

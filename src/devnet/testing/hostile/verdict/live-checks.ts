@@ -1,5 +1,9 @@
 /** Judges the honest nodes while a run goes on, as their owners would: by what they can see, whatever the attack is. */
-import { sumOf, toMsat, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import { equals } from 'uint8arrays';
+import { affordableMsat } from '../../../../../machines/channel/commitments/balances.ts';
+import { negotiated } from '../../../../../machines/channel/context.ts';
+import { minOf, sumOf, toMsat, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
+import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
 import type { Neighbour } from '../neighbour.ts';
 import type { Owner } from '../owners/owner.ts';
 import type { Payment } from '../payments.ts';
@@ -17,6 +21,10 @@ interface Means {
   readonly feeratePerKw: number;
   readonly isEroded: boolean;
 }
+
+/** After a splice, the two ends may differ on the channel reserve, so each is asked for its own balance. */
+const hasRoom = (peer: Neighbour, { data, htlcs }: LiveChannel): boolean =>
+  minOf(peer.spendableMsat, affordableMsat(negotiated(data), htlcs, 'local')) > 2n * toMsat(SMALL.sat);
 
 export class LiveChecks {
   readonly faults = new Set<string>();
@@ -80,11 +88,7 @@ export class LiveChecks {
 
   #isIdle(peer: Neighbour): boolean {
     const end = this.#world.victimsEnd(peer);
-    const hasRoom = (): boolean =>
-      [peer.spendableMsat, peer.receivableMsat].every((msat) => msat > toMsat(SMALL.sat) * 2n);
-    // A pending update_fee may take the room that the channel seems to have.
-    const isQuiet = end?.isUsable === true && end.htlcs.size === 0 && end.data.feeUpdates.length === 0;
-    return peer.answers && peer.isUsable && isQuiet && hasRoom();
+    return peer.answers && peer.isUsable && end?.isUsable === true && end.htlcs.size === 0 && hasRoom(peer, end);
   }
 
   /** These are the cases of docs/operating/jamming.md, "What it does not stop", and a loss. */
@@ -94,7 +98,7 @@ export class LiveChecks {
     const isInFlight = ({ incoming, hash }: Payment): boolean =>
       incoming !== undefined &&
       [...(this.#world.victimsEnd(incoming.peer)?.htlcs.rows() ?? [])].some(({ details }) =>
-        details.paymentHash.every((byte, index) => byte === hash[index]),
+        equals(details.paymentHash, hash),
       );
     const held = payments.all.filter(isInFlight);
     const invoicedMsat = sumOf(held.map(({ isInvoiced, incoming }) => (isInvoiced && incoming?.amountMsat) || 0n));
