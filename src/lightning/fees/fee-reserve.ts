@@ -232,9 +232,9 @@ export class FeeReserve {
    * expensive, and the peer can hold it, so it must not take the backing from accepted HTLCs.
    */
   channelsWithoutRoom(): number[] {
-    const wider = (htlcs: readonly HtlcAtStake[]): Enforcement => this.#enforcement(htlcs.map(withOneMoreOutput));
-    if (wider(allHtlcs(this.#options.channels, [])).unbackedMsat === 0n) return [];
-    const { isCovered, shares } = wider(this.atStake());
+    const terms = this.#terms();
+    if (fitsAnyShare(terms, allHtlcs(this.#options.channels, []).map(withOneMoreOutput), false)) return [];
+    const { isCovered, shares } = enforcement({ ...terms, htlcs: this.atStake().map(withOneMoreOutput) });
     return isCovered ? [] : [...shares].flatMap(([index, { isRequired }]) => (isRequired ? index : []));
   }
 
@@ -304,8 +304,9 @@ export class FeeReserve {
   refusesAny(parts: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[], totalMsat: Msat): boolean {
     const outputs = parts.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
     if (outputs.length === 0) return false;
-    const [terms, htlcs] = [this.#terms(), this.atStake()];
-    const stakes = outputs.map(({ channel, amountMsat }) => stakeIn(channel, amountMsat));
+    const [terms, stakes] = [this.#terms(), outputs.map(({ channel, amountMsat }) => stakeIn(channel, amountMsat))];
+    if (fitsAnyShare(terms, [...allHtlcs(this.#options.channels, []), ...stakes], false)) return false;
+    const htlcs = this.atStake();
     const sorted = stakes.sort((a, b) => Number(b.amountMsat - a.amountMsat));
     let leftMsat = totalMsat;
     const together = sorted.flatMap((stake) => {
