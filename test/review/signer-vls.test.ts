@@ -16,9 +16,10 @@
  * | policy-generic-error, policy-commitment-other, policy-htlc-other | They label errors, and name no attack. |
  */
 // @module-tag long
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { channelTypeOf } from '../../machines/channel/opening/channel-type.ts';
 import { p2wpkh } from '../../machines/commitment/scripts.ts';
+import { Sweeper } from '../../src/bitcoin/sweep/sweeper.ts';
 import { PURSE_OUTPUT } from '../../src/devnet/testing/hostile/purse.ts';
 import { spendRequest } from '../../src/features/signer/node/requests.ts';
 import { Bench, THIEFS_ADDRESS, THIEFS_DELAY, WALLET_SAT } from '../harness/signer/bench.ts';
@@ -199,6 +200,16 @@ describe('a transaction of the wallet', () => {
     await bench.begin(draft);
 
     expect(await bench.spend(draft.funding)).toBe('signer_behind');
+  });
+
+  it('refuses a UTXO of a replaced sweep, which may still be in a mempool', async () => {
+    const bench = await Bench.start();
+    const payment = bench.walletPayment([]);
+    const utxos = bench.context.wallet.listUnspent();
+    const replacedInputs = vi.spyOn(Sweeper.prototype, 'replacedInputs').mockReturnValue(utxos);
+    onTestFinished(() => replacedInputs.mockRestore());
+
+    expect(await bench.spend(payment)).toBe('wallet_inputs');
   });
 
   it('policy-onchain-max-size: loses nothing by a transaction that is too large to relay', async () => {

@@ -271,10 +271,10 @@ export class Wallet implements SweepWallet {
     return this.reserve.availableSat();
   }
 
-  /** The available UTXOs are neither reserved, frozen nor immature. */
+  /** The available UTXOs are neither reserved, frozen nor immature, and no replaced sweep has spent them. */
   listUnspent(which: 'all' | 'available' = 'all'): ListedUtxo[] {
     const unconfirmed = (): Utxo[] => this.#utxoSet.free().filter(({ blockHeight }) => blockHeight === undefined);
-    const utxos = which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.confirmed(), ...unconfirmed()];
+    const utxos = which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.spendable(), ...unconfirmed()];
     return utxos.map((utxo) => ({
       txid: utxo.txid,
       outputIndex: utxo.outputIndex,

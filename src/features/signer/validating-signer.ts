@@ -150,6 +150,7 @@ export class ValidatingSigner {
       reserveSat: () => reserve.neededSat(),
       enforcement: (heldSat) => reserve.enforcement(undefined, heldSat),
       maxFeeInputs: () => reserve.maxFeeInputs(),
+      sweepsOnly: () => this.#sweeper.replacedInputs(),
       reserveFeeratePerKw: () => reserve.feeratePerKw,
       cold: { descriptor: parseDescriptor(options.descriptor, chainName), gapLimit: DESCRIPTOR_GAP, firstIndex: 0 },
     });
