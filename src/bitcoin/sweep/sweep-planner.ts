@@ -270,7 +270,10 @@ export class SweepPlanner {
       // we raise our feerate by 50% per block until the sweep is accepted.
       if (sweep.madeHeight >= round.height) return;
       const raised = Math.max(wanted, Math.min(Math.ceil(sweep.feeratePerKw * 1.5), highestBid(job, rejection)));
-      if (raised > sweep.feeratePerKw) this.#make(job, raised, round, sweep);
+      // A suspended sweep is not in the mempool, so there is no fee to outbid (BIP 125, rule 3). That fee can be far
+      // higher than the next attempt needs, if many small UTXOs paid it.
+      const replaced = wasSuspended && !rejection.isOutbid ? { ...sweep, feeSat: 0n } : sweep;
+      if (raised > sweep.feeratePerKw) this.#make(job, raised, round, replaced);
     } else if (isOutpaid(sweep, claims)) {
       this.#make(job, Math.max(wanted, sweep.feeratePerKw), round, sweep);
     } else if (isWorthReplacing(sweep.feeratePerKw, wanted, blocksLeft({ ...round, deadline: job.deadline }))) {
