@@ -43,6 +43,7 @@ function evidenceOf(facts: Facts): Evidence {
       orderedFeeSat: 0n,
       deposits: [],
       arrivals: new Map(facts.arrivals),
+      departures: new Map(facts.departures),
       orderedHashes: new Set(),
       touchedPeers: new Set(),
       hasOrdered: () => false,

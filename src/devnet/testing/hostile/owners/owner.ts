@@ -84,6 +84,8 @@ export class Owner {
   shownSat: Sat = 0n;
   /** The HTLCs that the node has received, by their payment hashes. */
   readonly arrivals = new Map<string, Arrival>();
+  /** The HTLCs that the node has offered, by their payment hashes. */
+  readonly departures = new Map<string, Pick<Arrival, 'height' | 'shown'>>();
   readonly loads = new Map<number, Load>();
   /** The node had first broadcast each transaction at this height. */
   readonly offeredAt = new Map<string, number>();
@@ -221,6 +223,7 @@ export class Owner {
     for (const { details, state } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
       const hash = hexOf(details.paymentHash);
       shown.hashes.add(hash);
+      if (details.direction === 'offered' && !this.departures.has(hash)) this.departures.set(hash, { height, shown });
       if (details.direction === 'received' && IS_COMMITTED.test(state) && !this.arrivals.has(hash))
         this.arrivals.set(hash, {
           height,

@@ -70,7 +70,7 @@ export class NeighbourLosses {
   }
 
   #findLoss(payment: Payment): Loss | undefined {
-    const { holdings } = this.#evidence;
+    const { holdings, owner } = this.#evidence;
     const { incoming, outgoing, kind, number } = payment;
     const [came, went] = [incoming, outgoing].map((leg) => leg && holdings.fateOf(payment, leg));
     const gotMsat = came === 'victim' || came === 'revoked' ? (incoming?.amountMsat ?? 0n) : 0n;
@@ -83,7 +83,8 @@ export class NeighbourLosses {
     ];
     const what = `of a ${kind} (payment ${number}): ${fates.join(', and ')}`;
     // Each further channel can lose dust again, so the sum at risk covers only what was in flight together.
-    const [hash, arrival] = [hexOf(payment.hash), this.#evidence.owner.arrivals.get(hexOf(payment.hash))];
+    const hash = hexOf(payment.hash);
+    const arrival = owner.arrivals.get(hash) ?? owner.departures.get(hash);
     if (came === 'miner' || went === 'miner')
       return { what, amountSat, row: 'dust', ...(arrival && { htlc: { hash, arrival, channels: [] } }) };
     // The victim is the payee of a circular payment, so the rules for forwards do not protect it.
