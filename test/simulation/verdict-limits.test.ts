@@ -110,6 +110,12 @@ function dustForward(sat: Sat): Facts {
   };
 }
 
+const dustPayment = (sat: Sat): Facts => ({
+  ...dustForward(sat),
+  payments: [{ kind: 'forward', hash: HASH, outgoing: { amountMsat: sat * 1_000n, peer: {} } }],
+  departures: [[hexOf(HASH), { height: 0, shown: { sat: 300n, hashes: new Set([hexOf(HASH)]) } }]],
+});
+
 const dustOutputs = (amountSat: Sat) => [
   { kind: 'no_output', amountSat, htlc: { direction: 'offered', paymentHash: HASH } },
 ];
@@ -243,6 +249,7 @@ const OF_ROWS: Case<Row>[] = [
 
 const OTHERS: Case<string>[] = [
   ['a wallet app', 'exceeded the budget of its wallet app', appPays, 10_000n],
+  ['dust that the node has sent', 'showed as at risk before the attack', dustPayment, 300n],
   ['an undelivered order', 'showed as at risk', undelivered, 20_000n],
   // A close costs 1,875 sat, and needs an output of 330 sat.
   ['the payee of a stream channel', 'lost 2205 sat that a stream channel had earned', payee, 1_874n, 330n],

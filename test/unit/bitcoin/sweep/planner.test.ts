@@ -225,6 +225,21 @@ describe('a refused transaction', () => {
     expect([...new Set(emptyCloses.charge.mock.calls.map(([job]) => job.claims[0].channelIndex))]).toEqual(order);
     expect([builder.check.mock.calls.length, book.active().length]).toEqual([1, 2]);
   });
+
+  it.each([
+    ['need not be outbid if no mempool has it', true, false, 0n],
+    ['must be outbid if it may be in the mempool', false, false, 1_000n],
+    ['must be outbid if a conflicting transaction pays more', true, true, 1_000n],
+  ])('%s', (_name, isSuspended, isOutbid, outbidSat) => {
+    const { plan, book, builder, rejections } = planning();
+    plan(claimsOf(1));
+    rejections.set(keyOf(1), rejected('fee', { isOutbid }));
+    vi.spyOn(book, 'isSuspended').mockReturnValue(isSuspended);
+    vi.spyOn(book, 'resume').mockReturnValue(true);
+    const build = vi.spyOn(builder, 'build');
+    expect(plan(claimsOf(1), 101)).toEqual(['1 at 1500']);
+    expect(build).toHaveBeenCalledWith(expect.anything(), 1_500, expect.objectContaining({ feeSat: outbidSat }));
+  });
 });
 
 describe('a group', () => {
