@@ -110,6 +110,12 @@ describe('the row for a lost HTLC', () => {
     expect([at(2_501, 1_000n), at(2_500, 1_000n)]).toEqual(['over reserve', 'without coins']);
   });
 
+  it('is that of a spike above twice the estimate of a later withdrawal', () => {
+    const at = (askedPerKw: number) =>
+      lost({ estimatePerKw: 5_000, spentAtPerKw: 2_000 }, { askedPerKw, utxosSat: [1_000n] });
+    expect([at(4_001), at(4_000)]).toEqual(['over reserve', 'without coins']);
+  });
+
   it('is that of unbacked HTLCs, and never that of a spike, if the wallet lacked the reserve at the arrival', () => {
     const at = (walletSat: bigint) => lost({ channels: [PADDED], utxosSat: [walletSat] }, { askedPerKw: 2_600 });
     expect([at(215_059n), at(215_060n)]).toEqual(['without coins', 'over reserve']);

@@ -94,7 +94,8 @@ export class Owner {
   /** Others have sent so much to the wallet, by txid. */
   readonly deposits = new Map<string, Sat>();
   readonly locks: CoinLocks;
-  hasSpent = false;
+  /** At these heights, the node has signed further UTXOs away for something other than a force close. */
+  readonly spentAt = new Set<number>();
   readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
   readonly #shown = new Map<number, Arrival['shown']>();
@@ -218,8 +219,9 @@ export class Owner {
     const sent = wallet.unconfirmedTransactions().filter(isSent);
     const contributed = open.flatMap(({ data }) => attemptsOf(data)).flatMap(({ contribution }) => contribution.inputs);
     const committed = new Set([...sent.flatMap(inputsOf), ...contributed].map(keyOf));
+    const before = [...this.#committed.values()].at(-1);
+    if ([...committed].some((key) => before?.has(key) !== true)) this.spentAt.add(height);
     this.#committed.set(height, committed);
-    this.hasSpent ||= committed.size > 0;
     for (const { details, state } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
       const hash = hexOf(details.paymentHash);
       shown.hashes.add(hash);

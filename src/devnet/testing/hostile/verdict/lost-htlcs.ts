@@ -34,6 +34,8 @@ export interface HtlcFacts {
   /** When the node accepted the HTLC, it had this estimate for 6 blocks and these free UTXOs. */
   readonly estimatePerKw: number;
   readonly utxosSat: readonly Sat[];
+  /** A later command has kept a reserve for only this estimate, if that is lower. */
+  readonly spentAtPerKw?: number;
   /** A command or another channel has had a use for the wallet. Otherwise only waste can have ended a backing. */
   readonly isShared: boolean;
   readonly blocks: readonly BlockFacts[];
@@ -41,7 +43,7 @@ export interface HtlcFacts {
 
 /** The size of a commitment excuses nothing by itself, since the peer chooses it. */
 export function rowOf(facts: HtlcFacts): Row | undefined {
-  const { amountSat, channels, others, estimatePerKw, utxosSat, blocks } = facts;
+  const { amountSat, channels, others, estimatePerKw, spentAtPerKw = Infinity, utxosSat, blocks } = facts;
   const formats = channels.map(({ format }) => format);
   const reservePerKw = bounds.reserveFeeratePerKw(estimatePerKw);
   const backingSat = (some: readonly ChannelFacts[]): Sat =>
@@ -76,7 +78,7 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
     const inputsSat = bounds.furtherInputsSat(wallet.utxosSat, costsSat.reduce(maxOf, 0n), askedPerKw);
     if (pays(wallet.utxosSat)) return amountSat < smallSat + 2n * inputsSat ? 'over budget' : undefined;
     if (!backs(utxosSat, channels)) return mayAccept ? 'without coins' : undefined;
-    if (askedPerKw > reservePerKw) return 'over reserve';
+    if (askedPerKw > Math.min(reservePerKw, bounds.reserveFeeratePerKw(spentAtPerKw))) return 'over reserve';
     if (pays([...wallet.utxosSat, ...wallet.committedSat])) return 'coins in a splice';
     return facts.isShared && !backs(wallet.utxosSat, [...channels, ...others]) ? 'without coins' : undefined;
   };
@@ -134,12 +136,14 @@ export function lostHtlc(
     };
   };
   const rest = all.filter((each) => !channels.includes(each));
+  const spentAt = [...owner.spentAt].filter((height) => height >= arrival.height && height < arrival.expiry);
   const row = rowOf({
     amountSat,
     channels,
     others: rest.filter(({ numClaims }) => numClaims > 0),
-    isShared: owner.hasSpent || rest.some(({ data, numClaims }) => numClaims > 0 || data.fundingSpend),
+    isShared: owner.spentAt.size > 0 || rest.some(({ data, numClaims }) => numClaims > 0 || data.fundingSpend),
     estimatePerKw: weather.at(arrival.height).soonPerKw,
+    spentAtPerKw: Math.min(...spentAt.map((height) => weather.at(height).soonPerKw)),
     utxosSat: holdings
       .coinsAt(arrival.height)
       .flatMap((coin) => (arrival.committed.has(keyOf(coin)) ? [] : coin.amountSat)),

@@ -23,12 +23,13 @@ export class Weathers {
   }
 
   note(height: number, askedPerKw: number, market: FeeMarket): void {
-    const estimate = (target: number): number =>
-      Math.max(market.estimatePerKw(target) ?? FALLBACK_PER_KW, market.floorPerKw);
+    const estimate = (target: number, fallbackPerKw = FALLBACK_PER_KW): number =>
+      Math.max(market.estimatePerKw(target) ?? fallbackPerKw, market.floorPerKw);
     this.#byHeight.set(height, {
       askedPerKw,
       nextPerKw: estimate(1),
-      soonPerKw: estimate(6),
+      // The chain passes for a signet, where the fee reserve falls back to the mempool minimum.
+      soonPerKw: estimate(6, 0),
       latePerKw: estimate(100),
     });
   }
