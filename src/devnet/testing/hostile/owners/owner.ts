@@ -24,13 +24,15 @@ import { signerOf } from '../../simulated/signers.ts';
 import { ELSEWHERE } from '../../simulated/splices.ts';
 import { inputsOf, keyOf, type Mined } from '../blocks.ts';
 import { CoinLocks } from '../verdict/coin-locks.ts';
-import { OWNERS, type Member, type OwnerName } from './members.ts';
+import { OWNERS, PROVIDER, type Member, type OwnerName } from './members.ts';
 
 /** An owner waits this long for an answer, and then goes on while the command is still under way. */
 const PATIENCE_MS = 12_000;
 const CAPITAL_SAT = 20_000_000n;
 /** No run pays to more addresses of cold storage. */
 const COLD_ADDRESSES = 64;
+/** The provider must keep enough to open its first channel. */
+const PROVIDER_HOT_SAT = 3_000_000n;
 export const DUST_LIMIT_MSAT = 354_000n;
 /** A smaller HTLC counts only as a part of a claim, since the node pays at most half of its value. */
 const SMALL_HTLC_MSAT = 5_600_000n;
@@ -43,8 +45,8 @@ export interface Arrival {
   readonly amountSat: Sat;
   /** The node had signed these UTXOs away by then. */
   readonly committed: ReadonlySet<string>;
-  /** The highest sum that the node showed as at risk until that block, and the payment hashes of all its HTLCs then. */
-  readonly shown: { sat: Sat; readonly hashes: Set<string> };
+  /** The highest sum that the node showed as at risk in that block, and the payment hashes of its HTLCs at the arrival. */
+  readonly shown: { readonly sat: Sat; readonly hashes: ReadonlySet<string> };
 }
 
 /** A channel has had at most so many HTLC outputs, of which the node had to claim so many, with this sum. */
@@ -98,7 +100,7 @@ export class Owner {
   readonly spentAt = new Set<number>();
   readonly #orderedInputs = new Set<string>();
   readonly #mesh: Mesh;
-  readonly #shown = new Map<number, Arrival['shown']>();
+  readonly #shown = new Map<number, Sat>();
   readonly #committed = new Map<number, ReadonlySet<string>>();
   /** The node had crashed so often when each peer last sent `channel_reestablish`. */
   readonly #heard = new Map<NodeId, number>();
@@ -203,9 +205,14 @@ export class Owner {
   watch(): void {
     const { risk, channels, wallet, alarms } = this.node;
     const { height } = this.#mesh.chain;
-    const shown = this.#shown.get(height) ?? { sat: 0n, hashes: new Set<string>() };
-    this.#shown.set(height, shown);
-    shown.sat = maxOf(shown.sat, risk.totalSat());
+    const peaks = this.#shown;
+    const shown = {
+      hashes: new Set<string>(),
+      get sat(): Sat {
+        return peaks.get(height) ?? 0n;
+      },
+    };
+    peaks.set(height, maxOf(shown.sat, risk.totalSat()));
     this.shownSat = maxOf(this.shownSat, shown.sat);
     for (const txid of this.self.broadcasts) if (!this.offeredAt.has(txid)) this.offeredAt.set(txid, height);
     for (const { code, channelIndex = -1 } of alarms.list()) {
@@ -276,7 +283,12 @@ function settingsOf(member: Member, others: readonly NodeId[], providers: readon
         descriptor: descriptorOf(name),
         gapLimit: 20,
         firstIndex: 0,
-        rule: { ...cold, keepHotSat: BigInt(cold.keepHotSat), keepWalletSat: 100_000n, minMoveSat: 100_000n },
+        rule: {
+          ...cold,
+          keepHotSat: maxOf(BigInt(cold.keepHotSat), name === PROVIDER ? PROVIDER_HOT_SAT : 0n),
+          keepWalletSat: 100_000n,
+          minMoveSat: 100_000n,
+        },
       },
     }),
   };
