@@ -82,6 +82,8 @@ export class LiveChecks {
     const removal = (): string | undefined => world.payments.all[count]?.incoming?.removal;
     for (let left = SMALL.seconds; left > 0 && removal() === undefined; left--) await world.runFor(1_000);
     if (world.victim.node !== node || !peers.every(({ answers }) => answers)) return;
+    // An `update_fee` that was under way may have taken the payer's balance.
+    if (removal() === undefined && peers[0]?.spendableMsat === 0n) return;
     world.note('smallPayment');
     if (removal() !== 'fulfilled') this.faults.add(`${world.victim.name} refused ${what} of ${SMALL.sat} sat`);
   }
