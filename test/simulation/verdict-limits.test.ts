@@ -31,6 +31,7 @@ function evidenceOf(facts: Facts): Evidence {
   };
   return fake({
     isPlayedOut: facts.isPlayedOut,
+    deepestReorg: facts.deepestReorg ?? 0,
     weather,
     payments,
     tactics,
@@ -295,6 +296,12 @@ describe('the verdict', () => {
     };
     const splices = { mined: [], lost: [], agreedFeeSat: 0n };
     expect(faultsOf({ isPlayedOut: true, tactics: [{ peer, splices }] })).toEqual(faults);
+  });
+
+  it('allows the loss of a confirmed funding transaction only after a reorg of 3 blocks', () => {
+    const after = (deepestReorg: number) =>
+      faultsOf({ ...unfunded(300_000n), deepestReorg, owners: [], holdings: { fundingOf: () => undefined } });
+    expect([after(2).length, after(3).length]).toEqual([1, 0]);
   });
 
   it('counts for empty channels neither a close of 144 blocks ago nor one by `close --force`', () => {

@@ -44,6 +44,7 @@ export class World {
   readonly signals: Signals = new Signals();
   readonly checks: LiveChecks = new LiveChecks(this);
   readonly effects: Record<Effect, number> = noEffects() as Record<Effect, number>;
+  deepestReorg = 0;
   readonly #repeated: { readonly act: () => void; readonly lastHeight: number; readonly isEarly: boolean }[] = [];
   #script: Uint8Array = new Uint8Array();
 
@@ -182,6 +183,7 @@ export class World {
     this.watch();
     this.blocks.revertTo(forkHeight);
     if (forkHeight < height) this.note('reorg');
+    this.deepestReorg = Math.max(this.deepestReorg, height - forkHeight);
     this.purse.refill(this.mesh.chain.confirmed);
     for (const each of this.tactics) each.followChain();
     if (which !== undefined) for (const each of this.named(peer)) each.broadcast({ which, to: 'miner' });

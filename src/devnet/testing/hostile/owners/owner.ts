@@ -32,7 +32,7 @@ const CAPITAL_SAT = 20_000_000n;
 /** No run pays to more addresses of cold storage. */
 const COLD_ADDRESSES = 64;
 /** The provider must keep enough to open its first channel. */
-const PROVIDER_HOT_SAT = 3_000_000n;
+export const PROVIDER_HOT_SAT = 3_000_000n;
 export const DUST_LIMIT_MSAT = 354_000n;
 /** A smaller HTLC counts only as a part of a claim, since the node pays at most half of its value. */
 const SMALL_HTLC_MSAT = 5_600_000n;

@@ -8,7 +8,7 @@ import { isZeroFee } from '../verdict/evidence.ts';
 import type { World } from '../world.ts';
 import { Commands, isCommand } from './commands.ts';
 import { PROVIDER } from './members.ts';
-import type { Owner } from './owner.ts';
+import { PROVIDER_HOT_SAT, type Owner } from './owner.ts';
 import { Trade } from './trade.ts';
 import { Tricks } from './tricks.ts';
 import { WalletApp } from './wallet-app.ts';
@@ -49,7 +49,8 @@ export class Owners {
       if (each.node.options.chain.light !== undefined) note('lightNode');
     }
     if (owners.length > 1 || victim.member.coinsSat.length > 0) await this.#fund();
-    if (owners.some(({ name }) => name === PROVIDER)) {
+    const canOpen = ({ member }: Owner): boolean => sumOf(member.coinsSat.map(BigInt)) >= PROVIDER_HOT_SAT;
+    if (owners.some((each) => each.name === PROVIDER && canOpen(each))) {
       const provider = owner(PROVIDER);
       const terms = { amountSat: CAPACITY_SAT, pushMsat: CAPACITY_SAT * 500n, private: true };
       await mesh.outcome(mesh.connect(provider.self, victim.self));

@@ -9,6 +9,8 @@ export const DUST_EXPOSURE_SAT = 50_000n;
 export const UNBACKED_SAT = 250_000n;
 /** One peer may use this much of what the other peers leave of that limit. */
 export const SHARE_PERCENT = 75n;
+/** The default of `channel.min_depth`. */
+export const MIN_DEPTH = 3;
 /** A buyer trusts all LSPs together with this much. */
 export const TRUSTED_SAT = 250_000n;
 /**

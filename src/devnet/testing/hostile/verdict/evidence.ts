@@ -18,7 +18,7 @@ import type { LostHtlc } from './lost-htlcs.ts';
 import type { Row } from './rows.ts';
 
 /** One honest node is judged by these facts of a run. Only the victim has neighbours, and payments that they have seen. */
-export interface Evidence extends Pick<World, 'owners' | 'deeds' | 'blocks' | 'weather' | 'tactics'> {
+export interface Evidence extends Pick<World, 'owners' | 'deeds' | 'blocks' | 'weather' | 'tactics' | 'deepestReorg'> {
   readonly owner: Owner;
   readonly chain: MeshChain;
   readonly holdings: Holdings;
@@ -28,7 +28,7 @@ export interface Evidence extends Pick<World, 'owners' | 'deeds' | 'blocks' | 'w
 }
 
 export async function evidenceOf(owner: Owner, world: World, isPlayedOut: boolean): Promise<Evidence> {
-  const { mesh, owners, deeds, blocks, weather } = world;
+  const { mesh, owners, deeds, blocks, weather, deepestReorg } = world;
   const statement = await statementOf(owner, mesh);
   const [tactics, payments] = owner === world.victim ? [world.tactics, world.payments.all] : [[], []];
   const holdings = new Holdings(owner, world);
@@ -42,6 +42,7 @@ export async function evidenceOf(owner: Owner, world: World, isPlayedOut: boolea
     statement,
     holdings,
     tactics,
+    deepestReorg,
     payments,
     isPlayedOut,
   };

@@ -1,4 +1,5 @@
 /** Decides which row of losses.md allows a node to lose an HTLC that it has received, and how much that row allows. */
+import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { formatOf } from '../../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';
@@ -96,7 +97,7 @@ export function lostHtlc(
   amountSat: Sat,
   indexes: readonly number[],
 ): Omit<Loss, 'what'> {
-  const { owner, statement, holdings, weather, tactics } = evidence;
+  const { owner, statement, holdings, weather, tactics, deepestReorg } = evidence;
   const arrival = owner.arrivals.get(hash);
   if (arrival === undefined) return { amountSat, row: undefined };
   const all = statement.channels.flatMap(({ data }) => {
@@ -119,11 +120,11 @@ export function lostHtlc(
       .coinsAt(height)
       .flatMap((coin) => (owner.hadCommitted(coin, height) === isCommitted ? coin.amountSat : []));
   const blockOf = (height: number): BlockFacts => {
-    const unfunded = channels.filter(
-      ({ data }) => data.isZeroConf && (holdings.fundingOf(data)?.height ?? Infinity) >= height,
-    );
+    const isUnconfirmed = (data: ChannelData): boolean => (holdings.fundingOf(data)?.height ?? Infinity) >= height;
+    const unfunded = channels.filter(({ data }) => data.isZeroConf && isUnconfirmed(data));
     const obstacles = channels.map(({ data }): Row | undefined => {
       if (unfunded.some((each) => each.data === data) && !data.isOpener) return 'unconfirmed funding';
+      if (deepestReorg >= bounds.MIN_DEPTH && !data.isOpener && isUnconfirmed(data)) return 'deep reorg';
       if (owner.unverified.has(data.channelIndex)) return 'in doubt';
       return tactics.find(({ peer }) => peer.nodeId === hexOf(data.remoteNodeId))?.obstacles.get(height);
     });

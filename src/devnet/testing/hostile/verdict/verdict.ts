@@ -6,7 +6,7 @@ import { formatMsat } from '../../../../common/amounts.ts';
 import { VICTIM } from '../layouts.ts';
 import type { Trial } from '../owners/witness.ts';
 import type { Closing } from '../tactics.ts';
-import { DUST_EXPOSURE_SAT } from './bounds.ts';
+import { DUST_EXPOSURE_SAT, MIN_DEPTH } from './bounds.ts';
 import { budgetLimits } from './budgets.ts';
 import type { Evidence, Limit, Loss } from './evidence.ts';
 import { feeLimits } from './fees.ts';
@@ -113,7 +113,10 @@ export function moneyFaults(node: string, losses: readonly Loss[], limits: reado
 }
 
 /** Lists what the victim may have lost to its neighbours without an HTLC, if money is missing. */
-function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
+function possibleLosses({ holdings, tactics, statement, deepestReorg }: Evidence): Loss[] {
+  const undone = statement.channels.filter(
+    ({ data }) => !data.isOpener && deepestReorg >= MIN_DEPTH && holdings.fundingOf(data) === undefined,
+  );
   const broughtSat = sumOf(
     tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)),
   );
@@ -128,6 +131,11 @@ function possibleLosses({ holdings, tactics }: Evidence): Loss[] {
     { what: 'as the dust of a revoked commitment', amountSat: dustSat, row: 'revoked dust' },
     // A penalty on the old funding cannot take what the neighbour paid with the coins of a splice that is gone.
     { what: 'with a locked splice', amountSat: broughtSat, row: 'deep reorg' },
+    {
+      what: 'with a funding transaction',
+      amountSat: sumOf(undone.map(({ data }) => data.fundingSatoshis)),
+      row: 'deep reorg',
+    },
   ];
 }
 
