@@ -284,19 +284,24 @@ describe('the verdict', () => {
   }
 
   it.each([
-    [true, 4_999_999n, []],
-    [true, 5_000_000n, ['bob cannot close his channel with dave']],
-    [false, 0n, ['bob cannot close his channel with dave']],
-  ])('lets only an empty zero-fee channel stay unclosed (%s, %s msat)', (isZeroFee, toRemoteMsat, faults) => {
-    const peer = {
-      name: 'dave',
-      splices: new Map([['a', {}]]),
-      commitments: [{ isZeroFee }],
-      context: { data: { toRemoteMsat } },
-    };
-    const splices = { mined: [], lost: [], agreedFeeSat: 0n };
-    expect(faultsOf({ isPlayedOut: true, tactics: [{ peer, splices }] })).toEqual(faults);
-  });
+    [true, 4_999_999n, 1n, []],
+    [true, 5_000_000n, 0n, []],
+    [true, 5_000_000n, 1n, ['bob cannot close his channel with dave']],
+    [false, 0n, 0n, ['bob cannot close his channel with dave']],
+  ])(
+    'lets a zero-fee channel stay unclosed only if it or the wallet is empty (%s, %s msat, %s sat)',
+    (isZeroFee, toRemoteMsat, walletSat, faults) => {
+      const peer = {
+        name: 'dave',
+        splices: new Map([['a', {}]]),
+        commitments: [{ isZeroFee }],
+        context: { data: { toRemoteMsat } },
+      };
+      const splices = { mined: [], lost: [], agreedFeeSat: 0n };
+      const found = faultsOf({ isPlayedOut: true, holdings: { walletSat }, tactics: [{ peer, splices }] });
+      expect(found.filter((fault) => fault.includes('cannot close'))).toEqual(faults);
+    },
+  );
 
   it('allows the loss of a confirmed funding transaction only after a reorg of 3 blocks', () => {
     const after = (deepestReorg: number) =>

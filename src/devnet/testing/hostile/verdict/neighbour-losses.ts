@@ -123,7 +123,10 @@ export class NeighbourLosses {
     );
     const isForbidden = owner.member.splicePeers?.every((name) => name !== peer.name) === true && splices.hasOwnSigned;
     // closing.md, "Fees": the close of an empty zero-fee channel may wait for the peer or for `bumpfee`.
-    const mayWait = peer.commitments[0]?.isZeroFee === true && peer.context.data.toRemoteMsat < 5_000_000n;
+    // Without any UTXO, no zero-fee commitment can confirm.
+    const mayWait =
+      peer.commitments[0]?.isZeroFee === true &&
+      (peer.context.data.toRemoteMsat < 5_000_000n || holdings.walletSat === 0n);
     const isStuck = isPlayedOut && peer.splices.size > 0 && !isClosed && splices.lost.length === 0 && !mayWait;
     return [
       ...(costliest > agreedSat ? [`${VICTIM} paid ${costliest} sat for a splice, and agreed to ${agreedSat}`] : []),
