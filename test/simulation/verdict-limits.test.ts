@@ -304,9 +304,11 @@ describe('the verdict', () => {
   );
 
   it('allows the loss of a confirmed funding transaction only after a reorg of 3 blocks', () => {
-    const after = (deepestReorg: number) =>
-      faultsOf({ ...unfunded(300_000n), deepestReorg, owners: [], holdings: { fundingOf: () => undefined } });
-    expect([after(2).length, after(3).length]).toEqual([1, 0]);
+    const after = (deepestReorg: number, isZeroConf = false) => {
+      const facts = lostIn(300_000n, { isOpener: false, fundingSatoshis: 1_000_000n, isZeroConf });
+      return faultsOf({ ...facts, deepestReorg, owners: [], holdings: { fundingOf: () => undefined } });
+    };
+    expect([after(2).length, after(3).length, after(3, true).length]).toEqual([1, 0, 1]);
   });
 
   it('counts for empty channels neither a close of 144 blocks ago nor one by `close --force`', () => {

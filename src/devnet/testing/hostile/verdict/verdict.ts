@@ -114,8 +114,10 @@ export function moneyFaults(node: string, losses: readonly Loss[], limits: reado
 
 /** Lists what the victim may have lost to its neighbours without an HTLC, if money is missing. */
 function possibleLosses({ holdings, tactics, statement, deepestReorg }: Evidence): Loss[] {
+  // A zero-conf channel has a limit of its own, which a reorg must not lift.
   const undone = statement.channels.filter(
-    ({ data }) => !data.isOpener && deepestReorg >= MIN_DEPTH && holdings.fundingOf(data) === undefined,
+    ({ data }) =>
+      !data.isOpener && !data.isZeroConf && deepestReorg >= MIN_DEPTH && holdings.fundingOf(data) === undefined,
   );
   const broughtSat = sumOf(
     tactics.flatMap(({ splices }) => splices.lost).map(({ contribution }) => maxOf(contribution.amountSat, 0n)),
