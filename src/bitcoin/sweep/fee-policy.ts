@@ -15,7 +15,7 @@ export const MAX_FEERATE_PER_KW = 250_000;
  */
 export const URGENT_BLOCKS = 18;
 
-/** The minimum number of blocks over which a fee ramps up, even if the deadline is near or already missed. */
+/** The minimum number of blocks over which a fee ramps up, unless it would then end after a final deadline. */
 export const MIN_RAMP_BLOCKS = 4;
 
 /**
@@ -63,6 +63,8 @@ export interface DeadlineTiming {
   readonly deadline: number | undefined;
   /** The height of the first broadcast. */
   readonly sinceHeight: number;
+  /** True for a claim. The deadline of a CPFP transaction is not final, since it leaves time for the claims. */
+  readonly isFinal?: boolean;
 }
 
 /** The highest feerates that a transaction may pay. */
@@ -86,7 +88,7 @@ export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' |
  *
  * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate ramps up towards
  * `maxForUrgency`. The ramp never starts before the first broadcast. It follows a cubic curve, so most of the budget is
- * spent only at the very end.
+ * spent only at the very end. A claim that starts late has a steeper ramp, so that it offers its budget in time.
  *
  * The result never exceeds `max` or `MAX_FEERATE_PER_KW`, even if the estimate is higher.
  */
@@ -100,7 +102,7 @@ export function wantedFeerate(
   if (timing.deadline === undefined || limit <= estimate) return estimate;
   const end = timing.deadline - 1;
   const start = Math.max(timing.sinceHeight, end - URGENT_BLOCKS);
-  const span = Math.max(end - start, MIN_RAMP_BLOCKS);
+  const span = timing.isFinal === true && start < end ? end - start : Math.max(end - start, MIN_RAMP_BLOCKS);
   const gone = Math.min(Math.max(timing.height - start, 0), span);
   return estimate + Number((BigInt(limit - estimate) * BigInt(gone) ** 3n) / BigInt(span) ** 3n);
 }

@@ -342,7 +342,7 @@ export class SweepPlanner {
    * transaction requires more.
    */
   #wanted(job: Job, { estimates, height }: Round): number {
-    const timing = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height) };
+    const timing = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height), isFinal: !job.parent };
     return Math.max(wantedFeerate(estimates, timing, budgetFeerates(job)), displacingFeerate(job));
   }
 

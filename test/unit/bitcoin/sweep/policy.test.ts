@@ -59,6 +59,21 @@ describe('the fee policy', () => {
     ]);
   });
 
+  it('offers the whole budget of a late claim by its last block', () => {
+    const ramp = (sinceHeight: number, isFinal: boolean) =>
+      [0, 1, 2].map((gone) =>
+        wantedFeerate(
+          { 2: 500, 6: 500, 12: 500, 36: 500, 144: 500 },
+          { height: sinceHeight + gone, sinceHeight, deadline: 1_000, isFinal },
+          both(100_000),
+        ),
+      );
+    expect(ramp(997, true)).toEqual([500, 12_937, 100_000]);
+    expect(ramp(998, true)).toEqual([500, 100_000, 100_000]);
+    // A CPFP transaction has time to spare, and a missed deadline is no reason to hurry.
+    for (const slow of [ramp(997, false), ramp(999, true)]) expect(slow).toEqual([500, 2_054, 12_937]);
+  });
+
   it('never exceeds the budget or the maximum, and never falls while time passes', () => {
     fc.assert(
       fc.property(
