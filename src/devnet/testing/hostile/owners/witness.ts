@@ -85,11 +85,18 @@ export class Witness {
     const payee = this.#payee;
     const isCalm =
       this.#world.owners.every(({ self }) => self.isUp) && !this.#heard.some(({ type }) => CHANGES.test(type));
-    if (!isCalm || !payee.member.isHonest) return [];
+    if (!isCalm || this.#wasHtlcUnderWay() || !payee.member.isHonest) return [];
     return [...this.#requests].flatMap(([hash, request]) => {
       const offers = this.#offersOf(hash);
       return offers === undefined ? [] : [{ payee, way, isPaid: this.#isPaid(hash), ...request, ...offers }];
     });
+  }
+
+  /** An HTLC that was sent just before the request shows only by its later messages. */
+  #wasHtlcUnderWay(): boolean {
+    const updates = this.#heard.filter(({ type }) => /^(update_\w+_htlc|commitment_signed|revoke_and_ack)$/.test(type));
+    const firstTypes = new Map(updates.toReversed().map(({ peer, type }) => [peer, type]));
+    return [...firstTypes.values()].some((type) => type === 'commitment_signed' || type === 'revoke_and_ack');
   }
 
   /** The payment of a hold invoice has done its part when the payee holds it. */

@@ -84,6 +84,8 @@ export class LiveChecks {
     if (world.victim.node !== node || !peers.every(({ answers }) => answers)) return;
     // An `update_fee` that was under way may have taken the payer's balance.
     if (removal() === undefined && peers[0]?.spendableMsat === 0n) return;
+    // HTLCs of an earlier move may have arrived just before this payment.
+    if (removal() !== 'fulfilled' && this.#mayRefuse(peers)) return;
     world.note('smallPayment');
     if (removal() !== 'fulfilled') this.faults.add(`${world.victim.name} refused ${what} of ${SMALL.sat} sat`);
   }
@@ -94,11 +96,12 @@ export class LiveChecks {
   }
 
   /** These are the cases of docs/operating/jamming.md, "What it does not stop", and a loss. */
-  #mayRefuse(): boolean {
+  #mayRefuse(payers: readonly Neighbour[] = []): boolean {
     const { victim, payments, rollback } = this.#world;
     this.watch(victim);
     const isInFlight = ({ incoming, hash }: Payment): boolean =>
       incoming !== undefined &&
+      !payers.includes(incoming.peer) &&
       [...(this.#world.victimsEnd(incoming.peer)?.htlcs.rows() ?? [])].some(({ details }) =>
         equals(details.paymentHash, hash),
       );
