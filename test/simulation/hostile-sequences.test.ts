@@ -22,13 +22,6 @@ it.each(readdirSync(FOLDER).filter((name) => !(isLight && name.startsWith('moves
   },
 );
 
-// docs/reference/losses.md describes these faults. Each sequence moves to `FOLDER` with its fix.
-const KNOWN = 'test/simulation/known-faults';
-it.skipIf(isLight).each(readdirSync(KNOWN))('still loses an HTLC in %s', async (name) => {
-  const { faults } = await playLife(sequenceSchema.parse(JSON.parse(readFileSync(`${KNOWN}/${name}`, 'utf8'))), {});
-  expect(faults).toContainEqual(expect.stringMatching(/^bob lost \d+ sat of a receive/));
-});
-
 it.skipIf(isLight)('has seen each move take effect', () => {
   expect(Object.keys(totals).filter((kind) => totals[kind] === 0)).toEqual([]);
 });

@@ -5,11 +5,21 @@ import { minPerVbyte } from '../../common/feerates.ts';
 
 /** The fee of a transaction would exceed its budget. The details hold `feeSat` and `budgetSat`. */
 export class BudgetExceededError extends RunnelError {
+  readonly #feeSat: Sat;
+  readonly #budgetSat: Sat;
+
   constructor(feeSat: Sat, budgetSat: Sat) {
     super('fee_budget_exceeded', `a fee of ${formatSat(feeSat)} exceeds the budget of ${formatSat(budgetSat)}`, {
       feeSat,
       budgetSat,
     });
+    this.#feeSat = feeSat;
+    this.#budgetSat = budgetSat;
+  }
+
+  /** Returns the feerate at which the same transaction stays within the budget, with a margin for rounding. */
+  fittingPerKw(triedPerKw: number): number {
+    return Number((BigInt(triedPerKw) * (this.#budgetSat - 3n)) / this.#feeSat);
   }
 }
 

@@ -63,7 +63,7 @@ export interface DeadlineTiming {
   readonly deadline: number | undefined;
   /** The height of the first broadcast. */
   readonly sinceHeight: number;
-  /** True for a claim. The deadline of a CPFP transaction is not final, since it leaves time for the claims. */
+  /** True if the budget must be offered by the deadline, however late the first broadcast was. */
   readonly isFinal?: boolean;
 }
 
@@ -88,7 +88,7 @@ export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' |
  *
  * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate ramps up towards
  * `maxForUrgency`. The ramp never starts before the first broadcast. It follows a cubic curve, so most of the budget is
- * spent only at the very end. A claim that starts late has a steeper ramp, so that it offers its budget in time.
+ * spent only at the very end. With `isFinal`, a late first broadcast makes the ramp steeper.
  *
  * The result never exceeds `max` or `MAX_FEERATE_PER_KW`, even if the estimate is higher.
  */

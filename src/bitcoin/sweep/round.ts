@@ -10,6 +10,8 @@ export interface Round extends Moment {
   readonly claims: ReadonlyMap<string, ChannelClaim>;
   /** The unconfirmed commitments. Each key is the outpoint of the anchor that we use to fee-bump the commitment. */
   readonly parents: ReadonlyMap<string, CommitmentBump>;
+  /** The keys of `parents` whose CPFP transactions cannot pay the estimate: see `unaffordableAnchors`. */
+  readonly unaffordable?: ReadonlySet<string> | undefined;
 }
 
 export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeEstimates): Round {
@@ -58,15 +60,19 @@ export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
     round,
   );
 
+/** Returns true if the sweep job is urgent, and a UTXO could get it confirmed. */
+export const hasPriority = ({ deadline, claims: [first] }: Job, { height, unaffordable }: Round): boolean =>
+  isUrgent(deadline, height) && !(first !== undefined && unaffordable?.has(outpointKey(first.claim.outpoint)));
+
 /**
- * Orders sweep jobs by their priority for wallet UTXOs. Urgent jobs come first, ordered by the value at stake (largest
- * first). The remaining jobs are ordered by deadline.
+ * Orders sweep jobs by their priority for wallet UTXOs. Urgent jobs that we can afford come first, ordered by the value
+ * at stake (largest first). The remaining jobs are ordered by deadline.
  *
  * We do not order urgent jobs by deadline, because a peer could then tie up our UTXOs with small HTLCs that expire just
  * before a large HTLC.
  */
-export function byPriority(a: Job, b: Job, height: number): number {
-  const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.urgencyBudgetSat : -1n);
+export function byPriority(a: Job, b: Job, round: Round): number {
+  const stakeOf = (job: Job): Sat => (hasPriority(job, round) ? job.urgencyBudgetSat : -1n);
   const [first] = a.claims;
   const [second] = b.claims;
   return (

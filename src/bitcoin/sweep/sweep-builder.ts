@@ -23,10 +23,10 @@ import { BudgetExceededError } from './errors.ts';
 import { feeOf, replacementFee } from './fee-policy.ts';
 import { displacingFeerate, type Job, parentGapSat } from './job.ts';
 import { keptFunds, type KeptFunds } from './kept-funds.ts';
+import { checkKeptFunds } from './spending-rules.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, type Sweep } from './sweep.ts';
-import { checkKeptFunds } from './utxo-supply.ts';
 
 /** Bitcoin nodes round a transaction's size up to whole virtual bytes, which adds at most this much weight. */
 const ROUNDING_WEIGHT = 3;

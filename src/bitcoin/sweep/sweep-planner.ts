@@ -43,12 +43,12 @@ import {
   type Job,
 } from './job.ts';
 import { isBidding, refusalOf, type RejectionOf } from './refused-sweeps.ts';
-import { byPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
+import { byPriority, hasPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
 import { outpointKey, type ChannelClaim, type RaisedFee, type Sweep, type SweepRequest } from './sweep.ts';
 import type { UtxoSupply, Shortage } from './utxo-supply.ts';
-import { isEconomical, isOutpaid } from './worth.ts';
+import { isEconomical, isOutpaid, isPenalty } from './worth.ts';
 
 export interface SweepPlannerOptions {
   readonly book: SweepBook;
@@ -146,23 +146,24 @@ export class SweepPlanner {
    * Builds, replaces and drops sweeps to match `request`. After the last step, every new transaction is on disk.
    */
   *plan(request: SweepRequest, estimates: FeeEstimates): Steps {
-    const round = (this.#round = roundOf(request, estimates));
-    const { book } = this.#options;
-    const { claims, parents, height } = round;
+    const requested = roundOf(request, estimates);
+    const { book, supply } = this.#options;
+    const { claims, parents, height } = requested;
     this.#postponed = new Set();
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
     this.#divideBroken(claims);
     this.#options.emptyCloses?.advanceTo(height);
-    book.settle((key, sweep) => isWanted(key, sweep, round), height);
+    book.settle((key, sweep) => isWanted(key, sweep, requested), height);
+    const round = (this.#round = { ...requested, unaffordable: supply?.unaffordableAnchors(requested) });
     this.#since.begin(round);
     for (const { claimed, firstHeight } of book.active())
       for (const { key } of claimed) this.#since.note(key, firstHeight);
     const sweeps = book.active().filter(({ claimed }) => claimed.length > 0);
-    // Handle suspended sweeps last, unless they are urgent. A suspended sweep has released its wallet UTXOs, and other
+    // Handle suspended sweeps last, unless they have priority. A suspended sweep has released its wallet UTXOs, and other
     // sweeps should get the first chance to use those UTXOs.
     const last = new Set(
-      sweeps.filter((each) => book.isSuspended(each) && !isUrgent(jobOfSweep(each, round).deadline, height)),
+      sweeps.filter((each) => book.isSuspended(each) && !hasPriority(jobOfSweep(each, round), round)),
     );
     for (const sweep of sweeps) if (!last.has(sweep)) yield this.#improve(sweep, round);
 
@@ -173,11 +174,9 @@ export class SweepPlanner {
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
     const jobs = [...anchors, ...groupClaims(others, this.#batchContext(round)).map(claimJob)];
-    for (const job of jobs.sort((a, b) => byPriority(a, b, height))) yield this.#start(job, round);
+    for (const job of jobs.sort((a, b) => byPriority(a, b, round))) yield this.#start(job, round);
     for (const sweep of last) yield this.#improve(sweep, round);
-    this.#options.supply?.provide([...this.#shortages.values()], round, (sweep, perKw) =>
-      this.#bumpSweep(sweep, perKw, round),
-    );
+    supply?.provide([...this.#shortages.values()], round, (sweep, perKw) => this.#bumpSweep(sweep, perKw, round));
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
       yield* attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);
@@ -251,7 +250,7 @@ export class SweepPlanner {
       book.drop(sweep);
       // `plan` handles such a sweep last, and would leave it out of this round. Its rejection would then be forgotten
       // before it could raise an alarm.
-      if (wasSuspended && !isUrgent(job.deadline, round.height) && !isDivisible(job)) this.#start(job, round);
+      if (wasSuspended && !hasPriority(job, round) && !isDivisible(job)) this.#start(job, round);
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
@@ -342,7 +341,9 @@ export class SweepPlanner {
    * transaction requires more.
    */
   #wanted(job: Job, { estimates, height }: Round): number {
-    const timing = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height), isFinal: !job.parent };
+    // The deadline of a CPFP transaction leaves time for the claims, and the budget of a penalty is all that it claims.
+    const isFinal = job.parent === undefined && !job.claims.some(({ claim }) => isPenalty(claim));
+    const timing = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height), isFinal };
     return Math.max(wantedFeerate(estimates, timing, budgetFeerates(job)), displacingFeerate(job));
   }
 
@@ -354,7 +355,7 @@ export class SweepPlanner {
     if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_utxos';
     const floor = replaced?.feeratePerKw ?? minFeerate(round.estimates);
     const isShort = (outcome: Outcome): boolean => outcome === 'no_utxos' || outcome === 'too_expensive';
-    let outcome = this.#try(job, feeratePerKw, round, replaced);
+    let outcome = this.#try(job, feeratePerKw, round, replaced, floor);
     if (outcome === 'no_utxos') {
       this.#shortages.set(job.claims[0], { job, feeratePerKw });
       const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
@@ -374,7 +375,8 @@ export class SweepPlanner {
     return outcome;
   }
 
-  #try(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
+  /** If the fee exceeds the budget, tries once more at the feerate that fits, provided that this is above `floorPerKw`. */
+  #try(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined, floorPerKw = Infinity): Outcome {
     const { logger } = this.#options;
     try {
       this.#build(job, feeratePerKw, round, replaced);
@@ -388,7 +390,11 @@ export class SweepPlanner {
         );
         return 'no_utxos';
       }
-      if (error instanceof BudgetExceededError) return 'too_expensive';
+      if (error instanceof BudgetExceededError) {
+        // The wanted feerate assumes one wallet UTXO and no rounding, so it overshoots at the end of each ramp.
+        const fittingPerKw = error.fittingPerKw(feeratePerKw);
+        return fittingPerKw > floorPerKw ? this.#try(job, fittingPerKw, round, replaced) : 'too_expensive';
+      }
       logger.error(
         { err: error, claims: job.claims.map(({ claim }) => outpointKey(claim.outpoint)) },
         'could not build a sweep transaction',

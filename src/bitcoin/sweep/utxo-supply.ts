@@ -1,22 +1,19 @@
 import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
-import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../wallet/fee-reserve.ts';
 import type { Outpoint } from '../wallet/records.ts';
-import type { Spending } from '../wallet/reserve-rule.ts';
 import { paysSingles } from '../wallet/singles.ts';
 import { FEERATE_MULTIPLE } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
-import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee, URGENT_BLOCKS } from './fee-policy.ts';
+import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
-import { costSat, followingSat, paysForObstacle, type Job } from './job.ts';
-import type { KeptFunds } from './kept-funds.ts';
-import { byPriority, jobOfSweep, type Round } from './round.ts';
+import { costSat, type Job } from './job.ts';
+import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
+import { mustWait, unaffordableAnchors } from './spending-rules.ts';
 import type { SweepBook } from './sweep-book.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
-import { isFundedByWallet } from './worth.ts';
 
 /** Records that the wallet does not have enough free UTXOs to fund the planned sweep `job` at `feeratePerKw`. */
 export interface Shortage {
@@ -117,9 +114,9 @@ export class UtxoSupply {
    */
   provide(shortages: readonly Shortage[], round: Round, bumpSweep: BumpSweep): void {
     const { height, estimates } = round;
-    const urgent = shortages
-      .filter(({ job }) => isUrgent(job.deadline, height))
-      .sort((a, b) => byPriority(a.job, b.job, height));
+    const preferred = shortages.filter(({ job }) => hasPriority(job, round));
+    const urgent = preferred.length > 0 ? preferred : shortages.filter(({ job }) => isUrgent(job.deadline, height));
+    urgent.sort((a, b) => byPriority(a.job, b.job, round));
     const [first] = urgent;
     if (first === undefined) return;
     // Limit the fee of the UTXO split to half of the urgent sweeps' combined budget. Each sweep's budget is half of its
@@ -171,6 +168,10 @@ export class UtxoSupply {
 
   mustWait(job: Job, round: Round): boolean {
     return mustWait(this.#options.wallet, job, round);
+  }
+
+  unaffordableAnchors(round: Round): Set<string> {
+    return unaffordableAnchors(this.#options.wallet, this.#options.book.heldSat(), round);
   }
 
   #heldSat(sweep: Sweep | undefined): Sat {
@@ -244,7 +245,7 @@ export class UtxoSupply {
     const hasItsShare = this.#heldSat(own) >= maxOf(costSat(job, estimate), worstSat);
     const held = book.active().flatMap((holder) => {
       const other = jobOfSweep(holder, round);
-      const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
+      const outranks = byPriority(job, other, round) < 0 && !wouldJoin(job, other);
       if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
       const sources = walletInputsOf(holder).map((utxo) => sourceOf(utxo, holder));
       // Decide whether the planned sweep `job` may take a whole UTXO away from the sweep `holder`. Doing so replaces
@@ -286,70 +287,4 @@ export class UtxoSupply {
       return false;
     }
   }
-}
-
-// The rules below preserve the wallet's UTXOs for claims with deadlines. The rules apply to every sweep that pays its
-// fee from the wallet.
-
-/**
- * Throws `WalletError` `insufficient_funds` if a sweep's fee would use wallet funds that are reserved for enforcing
- * HTLCs.
- *
- * `enforcement` ranks the channels and gives each channel a share of the wallet's fee reserve. No sweep may spend the
- * share of a higher-ranked channel. Otherwise a peer could use a small HTLC to drain the funds reserved for a large
- * HTLC.
- *
- * The following sweeps may not spend the share of any other channel, even if that channel is still open:
- * - A sweep without a deadline.
- * - A CPFP transaction that pays extra because of a peer's splice or conflicting transaction.
- * - A CPFP transaction whose fee exceeds `urgencyBudgetSat`. If the wallet can afford the channel's worst-case fees
- *   (`isBacked`), `paddingBudgetSat` is added to this limit.
- *
- * A sweep must also leave enough to claim the HTLCs of its own channel, because a confirmed commitment is useless if we
- * cannot fund the HTLC transactions. We keep at most half of the wallet's funds for this purpose.
- */
-export function checkKeptFunds(
-  { reserve }: SweepWallet,
-  job: Job,
-  spending: Spending,
-  feeSat: Sat,
-  kept: KeptFunds,
-): void {
-  const { feeratePerKw } = spending;
-  const { share, backedSat, largerSat, allSat, singlesSat } = kept;
-  const canWait = job.deadline === undefined;
-  const entitledSat = job.urgencyBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
-  const mustYield = canWait || (job.parent && (feeSat > entitledSat || paysForObstacle(job, feeratePerKw)));
-  const firstSat = maxOf(backedSat, feeSat > (share?.baseSat ?? 0n) ? largerSat : 0n);
-  const othersSat = maxOf(firstSat, mustYield ? allSat : 0n);
-  const ownSat = canWait ? (share?.neededSat ?? 0n) : followingSat(job, feeratePerKw);
-  if (othersSat + ownSat === 0n) return;
-  const availableSat = reserve.availableSat();
-  const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
-  // Check that the UTXOs left after the sweep are worth at least `keptSat`. Simply subtracting the fee from
-  // `availableSat` would be too strict. `availableSat` excludes small UTXOs that are uneconomical at the fee reserve's
-  // feerate, but the sweep may pay its fee with exactly those UTXOs.
-  if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
-  const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
-  throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
-}
-
-/**
- * Returns true if a sweep without a deadline must wait before using wallet UTXOs. It waits while urgent sweeps have
- * more at stake than the wallet's free balance.
- *
- * Once we broadcast the sweep, its fee is no longer available to the urgent sweeps. RBF cannot recover that fee,
- * because any replacement must pay at least as much.
- */
-function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
-  if (!job.isFunded || job.deadline !== undefined) return false;
-  const stakes = [...claims].map(([key, { claim }]) => {
-    const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
-    // Count a claim only if its deadline is within `URGENT_BLOCKS` of the current height, in either direction.
-    // Otherwise a long-overdue claim could postpone the planned sweep `job` forever.
-    if (Math.abs(left) > URGENT_BLOCKS) return 0n;
-    return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
-  });
-  const stakeSat = sumOf(stakes);
-  return stakeSat > 0n && wallet.balance().confirmedSat < stakeSat;
 }

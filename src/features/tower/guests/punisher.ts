@@ -126,7 +126,7 @@ function feerateFor(
   height: number,
 ): number {
   const max = justices.at(-1)?.feeratePerKw ?? 0;
-  return wantedFeerate(estimates, { height, deadline, sinceHeight, isFinal: true }, { max, maxForUrgency: max });
+  return wantedFeerate(estimates, { height, deadline, sinceHeight }, { max, maxForUrgency: max });
 }
 
 function breachOf({ invitationId, state, data }: Match): GuestBreach {

@@ -252,7 +252,9 @@ describe('a claim', () => {
     const jobs = claims.map(([amount, blocks], id) =>
       claimJob([htlcClaimOf(id, amount * 10_000n, blocks && leaving(blocks))]),
     );
-    expect(jobs.toSorted((a, b) => byPriority(a, b, 100)).map((job) => jobs.indexOf(job))).toEqual([1, 0, 3, 2, 4]);
+    expect(jobs.toSorted((a, b) => byPriority(a, b, roundWith([]))).map((job) => jobs.indexOf(job))).toEqual([
+      1, 0, 3, 2, 4,
+    ]);
   });
 });
 

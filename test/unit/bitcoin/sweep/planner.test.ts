@@ -47,7 +47,13 @@ function planning() {
       return { transaction: weighing(1_000, ++count), feeSat: BigInt(feeratePerKw) + parentGapSat(job, feeratePerKw) };
     },
   };
-  const supply = { provide: vi.fn(), hasSpareUtxo: true, mustWait: vi.fn(() => false), reclaimUtxo: vi.fn(() => true) };
+  const supply = {
+    provide: vi.fn(),
+    hasSpareUtxo: true,
+    mustWait: vi.fn(() => false),
+    reclaimUtxo: vi.fn(() => true),
+    unaffordableAnchors: vi.fn(),
+  };
   const emptyCloses = { advanceTo: vi.fn(), charge: vi.fn() };
   const { alarms, codes } = notedAlarms();
   const options = {

@@ -1,8 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { anchorJob, claimJob, costSat } from '../../../../src/bitcoin/sweep/job.ts';
+import { checkKeptFunds } from '../../../../src/bitcoin/sweep/spending-rules.ts';
 import type { ChannelClaim, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
-import { checkKeptFunds, UtxoSupply } from '../../../../src/bitcoin/sweep/utxo-supply.ts';
+import { UtxoSupply } from '../../../../src/bitcoin/sweep/utxo-supply.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
 import { bytes, fake, notedLog } from '../../../harness/chain/fakes.ts';
 import { claimOf, commitmentOf, htlcClaimOf, leaving, roundWith, sweepOf } from '../../../harness/sweep/fakes.ts';

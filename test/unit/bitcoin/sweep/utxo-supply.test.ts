@@ -77,3 +77,64 @@ describe('a split of a coin', () => {
     }
   });
 });
+
+describe('a commitment that cannot pay the estimate', () => {
+  /** The commitment costs 55,000 sat at the estimate, and has a little more at stake than the claim. */
+  function padded(utxoSat: bigint, claimSat: bigint, largestAtStakeSat: bigint) {
+    const rig = new SweepRig({ utxosSat: [utxoSat] });
+    rig.feeratePerKw = 2_500;
+    rig.estimates.set(144, 1_000);
+    const claim = received(rig, 1, claimSat)(15);
+    const htlcs = Array.from({ length: 120 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 5_000));
+    const full = rig.close({ owner: 'us', channelIndex: 2, toLocalSat: 300_000n, htlcs });
+    const valueAtStakeSat = claimSat + 2_000n;
+    const bump = bumpOf(full, {
+      deadline: rig.height + 15,
+      valueAtStakeSat,
+      largestAtStakeSat,
+      numHtlcTransactions: 3,
+      ownSat: valueAtStakeSat,
+    });
+    const isClaimed = () => rig.chain.mempool.includes(rig.sweeper.status(claim.claim.outpoint)?.txid ?? '');
+    return { rig, claim, bump, isClaimed };
+  }
+
+  it.each([
+    ['from the wallet', 45_000n, 300_000n, 200_000n],
+    ['within its budget', 90_000n, 80_000n, 1_000n],
+  ])('%s leaves the only UTXO to a smaller claim', async (_name, ...amounts) => {
+    const { rig, claim, bump, isClaimed } = padded(...amounts);
+    await rig.update([claim], [bump]);
+    expect(isClaimed()).toBe(true);
+  });
+
+  it('gets the UTXO if the wallet and the budget suffice after all', async () => {
+    const { rig, claim, bump, isClaimed } = padded(70_000n, 300_000n, 200_000n);
+    await rig.update([claim], [bump]);
+    expect([isClaimed(), rig.chain.mempool.includes(bump.bump.ownTxid)]).toEqual([false, true]);
+  });
+
+  it('pays what it can, and gives the UTXO up for a later claim', async () => {
+    const { rig, claim, bump, isClaimed } = padded(45_000n, 300_000n, 200_000n);
+    await rig.update([], [bump]);
+    expect(rig.chain.mempool).toContain(bump.bump.ownTxid);
+    await rig.update([claim], [bump]);
+    mine(rig, [
+      rig
+        .mempool()
+        .find(({ ins }) => ins[0]!.witness.length === 2 && ins.length === 1)!
+        .getId(),
+    ]);
+    await rig.update([claim], [bump]);
+    expect(isClaimed()).toBe(true);
+  });
+});
+
+it('offers the whole budget of a late claim in its last block', async () => {
+  const rig = new SweepRig();
+  const claim = received(rig, 1, 16_000n)(1);
+  await rig.update([claim]);
+  mine(rig, []);
+  await rig.update([claim]);
+  expect(rig.sweeper.status(claim.claim.outpoint)?.feeSat).toSatisfy((sat: bigint) => sat > 7_900n && sat <= 8_000n);
+});

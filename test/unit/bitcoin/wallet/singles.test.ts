@@ -7,7 +7,7 @@ import { enforcement } from '../../../../src/bitcoin/sweep/enforcement.ts';
 import { BudgetExceededError } from '../../../../src/bitcoin/sweep/errors.ts';
 import { claimJob } from '../../../../src/bitcoin/sweep/job.ts';
 import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
-import { checkKeptFunds } from '../../../../src/bitcoin/sweep/utxo-supply.ts';
+import { checkKeptFunds } from '../../../../src/bitcoin/sweep/spending-rules.ts';
 import type { Outpoint } from '../../../../src/bitcoin/wallet/records.ts';
 import { paysSingles, Singles } from '../../../../src/bitcoin/wallet/singles.ts';
 import { unsignedTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';

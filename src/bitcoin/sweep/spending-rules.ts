@@ -1,0 +1,108 @@
+/**
+ * Preserves the wallet's UTXOs for claims with deadlines. These rules apply to every sweep that pays its fee from the
+ * wallet.
+ */
+import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
+import { WalletError } from '../wallet/errors.ts';
+import type { Spending } from '../wallet/reserve-rule.ts';
+import type { HeldSat } from './enforcement.ts';
+import { blocksLeft, estimateFor, URGENT_BLOCKS } from './fee-policy.ts';
+import { isUrgent } from './grouping.ts';
+import { costSat, followingSat, paysForObstacle, paysItself, type Job } from './job.ts';
+import { keptFunds, type KeptFunds } from './kept-funds.ts';
+import { jobOf, type Round } from './round.ts';
+import type { SweepWallet } from './sweep-wallet.ts';
+import { isFundedByWallet } from './worth.ts';
+
+/**
+ * Throws `WalletError` `insufficient_funds` if a sweep's fee would use wallet funds that are reserved for enforcing
+ * HTLCs.
+ *
+ * `enforcement` ranks the channels and gives each channel a share of the wallet's fee reserve. No sweep may spend the
+ * share of a higher-ranked channel. Otherwise a peer could use a small HTLC to drain the funds reserved for a large
+ * HTLC.
+ *
+ * The following sweeps may not spend the share of any other channel, even if that channel is still open:
+ * - A sweep without a deadline.
+ * - A CPFP transaction that pays extra because of a peer's splice or conflicting transaction.
+ * - A CPFP transaction whose fee exceeds `urgencyBudgetSat`. If the wallet can afford the channel's worst-case fees
+ *   (`isBacked`), `paddingBudgetSat` is added to this limit.
+ *
+ * A sweep must also leave enough to claim the HTLCs of its own channel, because a confirmed commitment is useless if we
+ * cannot fund the HTLC transactions. We keep at most half of the wallet's funds for this purpose.
+ */
+export function checkKeptFunds(
+  { reserve }: SweepWallet,
+  job: Job,
+  spending: Spending,
+  feeSat: Sat,
+  kept: KeptFunds,
+): void {
+  const { othersSat, ownSat } = toLeave(job, spending.feeratePerKw, feeSat, kept);
+  if (othersSat + ownSat === 0n) return;
+  const availableSat = reserve.availableSat();
+  const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
+  // Check that the UTXOs left after the sweep are worth at least `keptSat`. Simply subtracting the fee from
+  // `availableSat` would be too strict. `availableSat` excludes small UTXOs that are uneconomical at the fee reserve's
+  // feerate, but the sweep may pay its fee with exactly those UTXOs.
+  if (keptSat <= reserve.afterSweepSat(spending, kept.singlesSat)) return;
+  const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
+  throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
+}
+
+/** Returns what a sweep with this fee must leave for other channels, and for the later claims of its own channel. */
+function toLeave(job: Job, feeratePerKw: number, feeSat: Sat, kept: KeptFunds): { othersSat: Sat; ownSat: Sat } {
+  const { share, backedSat, largerSat, allSat } = kept;
+  const canWait = job.deadline === undefined;
+  const entitledSat = job.urgencyBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
+  const mustYield = canWait || (job.parent && (feeSat > entitledSat || paysForObstacle(job, feeratePerKw)));
+  const firstSat = maxOf(backedSat, feeSat > (share?.baseSat ?? 0n) ? largerSat : 0n);
+  return {
+    othersSat: maxOf(firstSat, mustYield ? allSat : 0n),
+    ownSat: canWait ? (share?.neededSat ?? 0n) : followingSat(job, feeratePerKw),
+  };
+}
+
+/**
+ * Returns the anchors of the urgent commitments that could not pay the estimate, even if no other sweep held a UTXO.
+ * Their CPFP transactions pay less and will probably not confirm, so they must not keep UTXOs from claims that can.
+ */
+export function unaffordableAnchors(wallet: SweepWallet, heldSat: HeldSat, round: Round): Set<string> {
+  const { claims, parents, height, estimates } = round;
+  const urgent = [...claims].filter(([key, { claim }]) => parents.has(key) && isUrgent(claim.deadline, height));
+  if (urgent.length === 0) return new Set();
+  const changeSat = sumOf(wallet.ownChange().map(({ amountSat }) => amountSat));
+  const fundsSat = wallet.reserve.availableSat() + sumOf([...heldSat.values()]) + changeSat;
+  const enforcement = wallet.reserve.enforcement(heldSat);
+  const isUnaffordable = (job: Job): boolean => {
+    const estimate = estimateFor(estimates, blocksLeft({ deadline: job.deadline, height }));
+    const feeSat = costSat(job, estimate);
+    if (feeSat > job.budgetSat) return true;
+    // `keptFunds` visits every channel, which a wallet with ample funds can skip.
+    if (paysItself(job, estimate) || feeSat + (enforcement?.worstSat ?? 0n) <= fundsSat / 2n) return false;
+    const { othersSat, ownSat } = toLeave(job, estimate, feeSat, keptFunds(enforcement, job.claims[0]?.channelIndex));
+    return feeSat + othersSat + minOf(ownSat, fundsSat / 2n) > fundsSat;
+  };
+  return new Set(urgent.flatMap(([key, anchor]) => (isUnaffordable(jobOf([anchor], round)) ? key : [])));
+}
+
+/**
+ * Returns true if a sweep without a deadline must wait before using wallet UTXOs. It waits while urgent sweeps have
+ * more at stake than the wallet's free balance.
+ *
+ * Once we broadcast the sweep, its fee is no longer available to the urgent sweeps. RBF cannot recover that fee,
+ * because any replacement must pay at least as much.
+ */
+export function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
+  if (!job.isFunded || job.deadline !== undefined) return false;
+  const stakes = [...claims].map(([key, { claim }]) => {
+    const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
+    // Count a claim only if its deadline is within `URGENT_BLOCKS` of the current height, in either direction.
+    // Otherwise a long-overdue claim could postpone the planned sweep `job` forever.
+    if (Math.abs(left) > URGENT_BLOCKS) return 0n;
+    return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
+  });
+  const stakeSat = sumOf(stakes);
+  return stakeSat > 0n && wallet.balance().confirmedSat < stakeSat;
+}
