@@ -167,9 +167,9 @@ export interface Chain {
   ): Promise<Transaction[]>;
   /**
    * Returns the feerate for a confirmation within `targetBlocks`, in sat per 1,000 weight units. It is never below
-   * `FLOOR_FEERATE_PER_KW`.
+   * `FLOOR_FEERATE_PER_KW`. `lastPerKw` is the caller's last estimate. Except on regtest, it stands in for a missing one.
    */
-  feeratePerKw(targetBlocks: number): Promise<number>;
+  feeratePerKw(targetBlocks: number, lastPerKw?: number): Promise<number>;
   /**
    * Returns the lowest feerate that the backend's mempool accepts, in sat per 1,000 weight units. It is never below
    * `FLOOR_FEERATE_PER_KW`.

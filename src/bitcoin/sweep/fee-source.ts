@@ -14,9 +14,12 @@ export class FeeSource {
   readonly #chain: Pick<Chain, 'feeratePerKw'>;
   readonly #logger: Logger;
   readonly #known = new Map<number, number>();
+  readonly #lastPerKw: () => number | undefined;
   #askedAt: number | undefined;
 
-  constructor(chain: Pick<Chain, 'feeratePerKw'>, logger: Logger) {
+  /** An idle sweeper asks for no estimates, so `lastPerKw` may return a newer one than this cache has. */
+  constructor(chain: Pick<Chain, 'feeratePerKw'>, logger: Logger, lastPerKw = (): number | undefined => undefined) {
+    this.#lastPerKw = lastPerKw;
     this.#chain = chain;
     this.#logger = logger;
   }
@@ -27,7 +30,7 @@ export class FeeSource {
   async estimates(height: number): Promise<FeeEstimates | undefined> {
     for (const target of height === this.#askedAt ? [] : ESTIMATE_TARGETS) {
       try {
-        this.#known.set(target, await this.#chain.feeratePerKw(target));
+        this.#known.set(target, await this.#chain.feeratePerKw(target, this.#lastPerKw()));
       } catch (error) {
         if (error instanceof ChainUnavailableError) return undefined;
         this.#logger.debug({ err: error, target }, 'the chain backend has no feerate estimate');

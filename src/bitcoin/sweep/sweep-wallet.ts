@@ -96,7 +96,14 @@ export interface SweepWallet {
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
   readonly reserve: Pick<
     ReserveRule,
-    'utxos' | 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat' | 'maxInputs'
+    | 'utxos'
+    | 'availableSat'
+    | 'enforcement'
+    | 'afterSweepSat'
+    | 'neededSat'
+    | 'worthSat'
+    | 'maxInputs'
+    | 'lastEstimatePerKw'
   >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): ListedUtxo[];

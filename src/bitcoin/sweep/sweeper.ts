@@ -110,7 +110,7 @@ export class Sweeper {
     this.#logger = logger;
     this.#schedule = schedule;
     this.#chain = chain;
-    this.#fees = new FeeSource(chain, logger);
+    this.#fees = new FeeSource(chain, logger, () => wallet?.reserve.lastEstimatePerKw());
     this.#book = new SweepBook(database, wallet);
     this.#broadcaster = new Broadcaster(chain, logger);
     this.#alarms = new RoundAlarms(alarms);

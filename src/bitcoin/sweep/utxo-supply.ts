@@ -6,7 +6,16 @@ import type { Outpoint } from '../wallet/records.ts';
 import { paysSingles } from '../wallet/singles.ts';
 import { FEERATE_MULTIPLE } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
-import { blocksLeft, estimateFor, feeOf, MAX_FEERATE_PER_KW, replacementFee } from './fee-policy.ts';
+import {
+  blocksLeft,
+  estimateFor,
+  feeOf,
+  feerateOf,
+  MAX_FEERATE_PER_KW,
+  MIN_RAMP_BLOCKS,
+  replacementFee,
+  wantedFeerate,
+} from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import { costSat, type Job } from './job.ts';
 import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
@@ -55,6 +64,8 @@ const LAST_BLOCKS = 2;
 const SPARE_BLOCKS = 6;
 /** While a UTXO split stays unconfirmed, we multiply its feerate by this factor at each block. */
 const GROWTH = 1.25;
+/** The fee of an RBF attempt is computed for the longest signature, and for whole virtual bytes. */
+const SIGNATURE_MARGIN_WEIGHT = 8;
 /** The weight of a UTXO split transaction in the smallest case: one input and one output. */
 const SPLIT_WEIGHT = 440;
 /**
@@ -75,6 +86,17 @@ export type BumpSweep = (sweep: Sweep, feeratePerKw: number) => boolean;
 function maxPieces(numUrgent: number, reserve: SweepWallet['reserve']): number {
   const wanted = Math.ceil(numUrgent / 4);
   return wanted <= USUAL_PIECES ? USUAL_PIECES : Math.max(Math.min(wanted, reserve.maxInputs()), USUAL_PIECES);
+}
+
+/**
+ * Returns the feerate of an unconfirmed split on its way to its budget. The estimate may be missing or far too low, and
+ * `GROWTH` alone could then use up the time of the waiting `job`.
+ */
+function rampedFeerate(split: Sweep, job: Job, budgetSat: Sat, { height, estimates }: Round): number {
+  // A claim needs time for a ramp of its own. The deadline of a CPFP transaction already has a margin.
+  const deadline = (job.deadline ?? height) - (job.parent === undefined ? MIN_RAMP_BLOCKS : 0);
+  const max = feerateOf(budgetSat, split.transaction.weight() + SIGNATURE_MARGIN_WEIGHT);
+  return wantedFeerate(estimates, { height, deadline, sinceHeight: split.firstHeight }, { max, maxForUrgency: max });
 }
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
@@ -142,7 +164,10 @@ export class UtxoSupply {
     const [utxo] = walletInputsOf(split);
     if (utxo === undefined || split.madeHeight >= height) return;
     const raised = Math.min(Math.max(estimate, Math.ceil(split.feeratePerKw * GROWTH)), MAX_FEERATE_PER_KW);
-    this.#split({ utxo, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
+    const source = { utxo, pieces: split.transaction.outs.length, holder: split };
+    const ramped = rampedFeerate(split, first.job, budgetSat, round);
+    if (ramped > raised && this.#split(source, ramped, budgetSat, height)) return;
+    this.#split(source, raised, budgetSat, height);
   }
 
   /**
@@ -267,12 +292,13 @@ export class UtxoSupply {
    */
   #split({ utxo, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
     const { book, wallet, logger, splitBudget } = this.#options;
-    const chargedSat = holder !== undefined && holder === book.split ? holder.feeSat : 0n;
+    const earlier = holder === book.split ? holder : undefined;
+    const [chargedSat, firstHeight] = [earlier?.feeSat ?? 0n, earlier?.firstHeight ?? height];
     const maxFeeSat = splitBudget === undefined ? budgetSat : minOf(budgetSat, chargedSat + splitBudget.leftSat());
     const minFeeSat = (weight: number): Sat =>
       holder === undefined ? 0n : replacementFee({ ...holder, weight: holder.transaction.weight() }, weight);
     try {
-      const { txid, feeSat } = book.make({ claimed: [], firstHeight: height, madeHeight: height }, holder, () => {
+      const { txid, feeSat } = book.make({ claimed: [], firstHeight, madeHeight: height }, holder, () => {
         const built = wallet.buildSplit({ utxo, pieces, feeratePerKw, minFeeSat });
         if (built.feeSat > maxFeeSat) throw new BudgetExceededError(built.feeSat, maxFeeSat);
         return { feeratePerKw, ...built };

@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
-import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
+import { FEERATE_MULTIPLE, MIN_FEERATE_PER_KW, type Enforcement, type HeldSat } from '../sweep/enforcement.ts';
 import { keptFunds } from '../sweep/kept-funds.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
@@ -85,6 +85,11 @@ export class ReserveRule {
   /** Returns how much the confirmed, unreserved UTXOs can pay in fees. */
   availableSat(): Sat {
     return this.worthSat(this.utxos());
+  }
+
+  /** Returns the estimate that the reserve rests on, which survives a restart. Undefined if it is at its minimum. */
+  lastEstimatePerKw(): number | undefined {
+    return this.#feeratePerKw > MIN_FEERATE_PER_KW ? Math.ceil(this.#feeratePerKw / FEERATE_MULTIPLE) : undefined;
   }
 
   /** Must be called whenever the wallet's UTXOs may change. */

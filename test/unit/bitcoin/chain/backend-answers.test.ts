@@ -62,6 +62,20 @@ describe('a backend', () => {
   });
 
   it.each([
+    ['regtest', 9_000, 1_000],
+    ['signet', 9_000, 9_000],
+    ['main', 9_000, 9_000],
+    ['main', 300, 500],
+  ])('without an estimate on %s, answers a last one of %i with %i', async (network, lastPerKw, feeratePerKw) => {
+    const { chain } = backendOf({
+      estimatesmartfee: {},
+      getmempoolinfo: { mempoolminfee: 0.00002 },
+      getblockchaininfo: { chain: network, blocks: 1, bestblockhash: hashOf(1) },
+    });
+    expect(await chain.feeratePerKw(6, lastPerKw)).toBe(feeratePerKw);
+  });
+
+  it.each([
     ['regtest', 1_000],
     ['signet', 500],
   ])('without an estimate gives a feerate on %s', async (network, feeratePerKw) => {

@@ -12,7 +12,7 @@ export interface Weather {
   readonly latePerKw: number;
 }
 
-/** A node takes this while its backend has no estimate. */
+/** While its backend has no estimate, a node takes its last one for 6 blocks, or at most this. */
 const FALLBACK_PER_KW = 2_500;
 
 export class Weathers {
@@ -23,13 +23,13 @@ export class Weathers {
   }
 
   note(height: number, askedPerKw: number, market: FeeMarket): void {
-    const estimate = (target: number, fallbackPerKw = FALLBACK_PER_KW): number =>
+    const lastPerKw = this.#byHeight.get(height - 1)?.soonPerKw ?? 0;
+    const estimate = (target: number, fallbackPerKw = Math.max(FALLBACK_PER_KW, lastPerKw)): number =>
       Math.max(market.estimatePerKw(target) ?? fallbackPerKw, market.floorPerKw);
     this.#byHeight.set(height, {
       askedPerKw,
       nextPerKw: estimate(1),
-      // The chain passes for a signet, where the fee reserve falls back to the mempool minimum.
-      soonPerKw: estimate(6, 0),
+      soonPerKw: estimate(6, lastPerKw),
       latePerKw: estimate(100),
     });
   }
