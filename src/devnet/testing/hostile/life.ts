@@ -246,7 +246,12 @@ class Life {
       this.#world.honest.some(({ node }) => [...node.channels.all()].some(({ data }) => data.outputs.some(isUnswept)));
     for (let count = 0, portion = 0; count < CALM_BLOCKS && isLeft(); count += portion) {
       // The rule for cold storage may splice another channel at any time.
-      for (const { peer } of spliced()) this.#mover.forceClose(peer);
+      for (const { peer } of spliced()) {
+        const { unverifiedChannels, channels } = world.victim.node;
+        // As `runnel close --force` does, the owner vouches for a state that an offline peer has not confirmed.
+        unverifiedChannels.end('ownerCloses', channels.ofPeer(peer.nodeId));
+        this.#mover.forceClose(peer);
+      }
       if (spliced().length > 0) await world.runFor(BLOCK_MS);
       portion = chain.hasUnconfirmed ? 1 : Math.min(CALM_PORTION, world.suspense.quietBlocks);
       await world.calmBlocks(portion);

@@ -93,6 +93,8 @@ export class Owner {
   readonly offeredAt = new Map<string, number>();
   /** The node has raised an alarm about these channels, whose peers it had not heard since its machine crashed. */
   readonly unverified = new Set<number>();
+  /** The node has reported data loss in these channels. */
+  readonly stale = new Set<number>();
   /** Others have sent so much to the wallet, by txid. */
   readonly deposits = new Map<string, Sat>();
   readonly locks: CoinLocks;
@@ -218,6 +220,7 @@ export class Owner {
     for (const { code, channelIndex = -1 } of alarms.list()) {
       const peer = code === 'state_unconfirmed' ? channels.get(channelIndex)?.nodeId : undefined;
       if (peer !== undefined && this.#heard.get(peer) !== this.self.mishaps.crashes) this.unverified.add(channelIndex);
+      if (code === 'state_lost') this.stale.add(channelIndex);
     }
     const open = [...channels.all()].filter(({ data }) => data.fundingSpend === undefined);
     const isSent = (each: Transaction): boolean =>

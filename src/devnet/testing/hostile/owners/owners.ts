@@ -144,6 +144,10 @@ export class Owners {
     await mesh.outcome(victim.node.towers.add({ address, isOwn, name: tower.name }));
   }
 
+  get isTowerGarbled(): boolean {
+    return this.#world.effects.garble > 0;
+  }
+
   /** From now on a third of the messages between the victim and its tower are lost or have a wrong byte. */
   #garble(): void {
     const { mesh, note } = this.#world;

@@ -119,6 +119,7 @@ export function lostHtlc(
     holdings
       .coinsAt(height)
       .flatMap((coin) => (owner.hadCommitted(coin, height) === isCommitted ? coin.amountSat : []));
+  const isMisled = evidence.deeds.isTowerGarbled && indexes.some((index) => owner.stale.has(index));
   const blockOf = (height: number): BlockFacts => {
     const isUnconfirmed = (data: ChannelData): boolean => (holdings.fundingOf(data)?.height ?? Infinity) >= height;
     const unfunded = channels.filter(({ data }) => data.isZeroConf && isUnconfirmed(data));
@@ -133,7 +134,7 @@ export function lostHtlc(
       utxosSat: amounts(height - 1, false),
       committedSat: amounts(height - 1, true),
       fundingWeight: unfunded.reduce((sum, { data }) => sum + (holdings.fundingOf(data)?.weight ?? 0), 0),
-      obstacle: obstacles.find(Boolean),
+      obstacle: isMisled ? 'faulty tower' : obstacles.find(Boolean),
     };
   };
   const rest = all.filter((each) => !channels.includes(each));

@@ -26,6 +26,7 @@ export const ROWS = {
   'deep reorg': 'funds received over a confirmed funding transaction or splice',
   'old database': 'a channel, after a start from an earlier copy of the whole folder',
   'in doubt': 'HTLCs in a channel with unverified state',
+  'faulty tower': 'HTLCs in a channel with unverified state',
   stream: 'payments and earnings in a stream channel',
 } as const;
 export type Row = keyof typeof ROWS;
