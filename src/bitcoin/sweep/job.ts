@@ -67,7 +67,7 @@ export interface Moment {
 }
 
 /** The weight of a P2WPKH input. */
-const FEE_INPUT_WEIGHT = 272;
+export const FEE_INPUT_WEIGHT = 272;
 /** The weight of an HTLC-success transaction with one fee input and a change output. */
 const HTLC_TRANSACTION_WEIGHT = 1_102;
 /**

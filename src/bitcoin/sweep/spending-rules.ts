@@ -7,13 +7,22 @@ import { formatSat } from '../../common/amounts.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Spending } from '../wallet/reserve-rule.ts';
 import type { HeldSat } from './enforcement.ts';
-import { blocksLeft, estimateFor, URGENT_BLOCKS } from './fee-policy.ts';
+import { blocksLeft, estimateFor, feeOf, minFeerate, URGENT_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
-import { costSat, followingSat, paysForObstacle, paysItself, type Job } from './job.ts';
+import { costSat, FEE_INPUT_WEIGHT, followingSat, paysForObstacle, paysItself, type Job } from './job.ts';
 import { keptFunds, type KeptFunds } from './kept-funds.ts';
 import { jobOf, type Round } from './round.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
 import { isFundedByWallet } from './worth.ts';
+
+/**
+ * The threshold for a high-fee sweep, expressed as a weight. If a sweep pays more than this weight would cost, we avoid
+ * replacing the sweep. This typically applies to a CPFP transaction after the peer has padded the commitment with tiny
+ * HTLCs.
+ */
+export const COSTLY_WEIGHT = 4_000;
+/** A transaction within this many blocks of its deadline has no time to wait for a UTXO split to confirm. */
+export const LAST_BLOCKS = 2;
 
 /**
  * Throws `WalletError` `insufficient_funds` if a sweep's fee would use wallet funds that are reserved for enforcing
@@ -105,4 +114,30 @@ export function mustWait(wallet: SweepWallet, job: Job, { claims, parents, heigh
   });
   const stakeSat = sumOf(stakes);
   return stakeSat > 0n && wallet.balance().confirmedSat < stakeSat;
+}
+
+/**
+ * Returns true if a high-fee CPFP transaction without a deadline could take the UTXO that backs other channels' HTLCs.
+ * It may stay unconfirmed for days, and outbidding it could cost more than those HTLCs are worth.
+ */
+export function wouldTieUpReserve({ reserve }: SweepWallet, job: Job, { estimates }: Round): boolean {
+  const feeratePerKw = minFeerate(estimates);
+  if (job.parent === undefined || job.deadline !== undefined) return false;
+  if (costSat(job, feeratePerKw) <= feeOf(COSTLY_WEIGHT, feeratePerKw)) return false;
+  return reserve.worthSat(reserve.utxos().slice(1)) < reserve.htlcNeedSat(job.claims[0]?.channelIndex);
+}
+
+/**
+ * Returns true if a sweep should wait for the wallet's unconfirmed change, rather than spend UTXOs that mostly pay for
+ * their own inputs. Every RBF attempt would have to outbid that fee, and the change might be too small for it.
+ */
+export function awaitsChange(wallet: SweepWallet, job: Job, { estimates, height }: Round): boolean {
+  const left = blocksLeft({ deadline: job.deadline, height });
+  if (left !== undefined && left <= LAST_BLOCKS) return false;
+  const estimate = estimateFor(estimates, left);
+  const neededSat = costSat(job, estimate);
+  const amounts = wallet.reserve.utxos().map(({ amountSat }) => amountSat);
+  const worthwhile = amounts.filter((sat) => sat >= 2n * feeOf(FEE_INPUT_WEIGHT, estimate));
+  if (worthwhile.length === amounts.length || sumOf(worthwhile) >= neededSat) return false;
+  return wallet.ownChange().some(({ amountSat }) => amountSat >= 2n * neededSat);
 }

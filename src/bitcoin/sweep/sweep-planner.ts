@@ -30,6 +30,7 @@ import {
   anchorJob,
   budgetFeerates,
   claimJob,
+  costSat,
   displacingFeerate,
   effectiveFeerate,
   highestBid,
@@ -176,7 +177,9 @@ export class SweepPlanner {
     const jobs = [...anchors, ...groupClaims(others, this.#batchContext(round)).map(claimJob)];
     for (const job of jobs.sort((a, b) => byPriority(a, b, round))) yield this.#start(job, round);
     for (const sweep of last) yield this.#improve(sweep, round);
-    supply?.provide([...this.#shortages.values()], round, (sweep, perKw) => this.#bumpSweep(sweep, perKw, round));
+    supply?.provide([...this.#shortages.values()], round, (sweep, perKw, extraSat) =>
+      this.#bumpSweep(sweep, perKw, extraSat, round),
+    );
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
       yield* attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);
@@ -280,12 +283,14 @@ export class SweepPlanner {
     }
   }
 
-  #bumpSweep(sweep: Sweep, feeratePerKw: number, round: Round): boolean {
+  #bumpSweep(sweep: Sweep, feeratePerKw: number, extraSat: Sat, round: Round): boolean {
     const job = jobOfSweep(sweep, round);
     const refusal = refusalOf(job, this.#options.rejectionOf);
     if (refusal !== undefined && !isBidding(sweep, job, refusal, round.height)) return false;
     if (sweep.feeratePerKw >= feeratePerKw) return true;
-    return feeratePerKw <= budgetFeerates(job).maxForUrgency && this.#try(job, feeratePerKw, round, sweep) === 'made';
+    const isJustified =
+      feeratePerKw <= budgetFeerates(job).maxForUrgency || costSat(job, feeratePerKw) <= sweep.feeSat + extraSat;
+    return isJustified && this.#try(job, feeratePerKw, round, sweep) === 'made';
   }
 
   #resume(sweep: Sweep, job: Job, { height }: Round): boolean {
@@ -352,7 +357,10 @@ export class SweepPlanner {
    * the wallet's UTXOs or the fee budget allow.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
-    if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_utxos';
+    if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) {
+      if (isUrgent(job.deadline, round.height)) this.#shortages.set(job.claims[0], { job, feeratePerKw });
+      return 'no_utxos';
+    }
     const floor = replaced?.feeratePerKw ?? minFeerate(round.estimates);
     const isShort = (outcome: Outcome): boolean => outcome === 'no_utxos' || outcome === 'too_expensive';
     let outcome = this.#try(job, feeratePerKw, round, replaced, floor);

@@ -104,6 +104,7 @@ export interface SweepWallet {
     | 'worthSat'
     | 'maxInputs'
     | 'lastEstimatePerKw'
+    | 'htlcNeedSat'
   >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): ListedUtxo[];

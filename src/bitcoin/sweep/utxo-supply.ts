@@ -19,7 +19,14 @@ import {
 import { isUrgent } from './grouping.ts';
 import { costSat, type Job } from './job.ts';
 import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
-import { mustWait, unaffordableAnchors } from './spending-rules.ts';
+import {
+  awaitsChange,
+  COSTLY_WEIGHT,
+  LAST_BLOCKS,
+  mustWait,
+  unaffordableAnchors,
+  wouldTieUpReserve,
+} from './spending-rules.ts';
 import type { SweepBook } from './sweep-book.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
@@ -55,8 +62,6 @@ const USUAL_PIECES = 25;
  * margin leaves room for RBF.
  */
 const PIECE_MARGIN = 4n;
-/** A transaction within this many blocks of its deadline has no time to wait for a UTXO split to confirm. */
-const LAST_BLOCKS = 2;
 /**
  * A sweep that lacks UTXOs for its fee may wait until another sweep's change output confirms. It may wait only if it
  * has at least this many blocks to spare before its deadline.
@@ -68,15 +73,12 @@ const GROWTH = 1.25;
 const SIGNATURE_MARGIN_WEIGHT = 8;
 /** The weight of a UTXO split transaction in the smallest case: one input and one output. */
 const SPLIT_WEIGHT = 440;
-/**
- * The threshold for a high-fee sweep, expressed as a weight. If a sweep pays more than this weight would cost at the
- * next-block feerate, we avoid replacing the sweep. This typically applies to a CPFP transaction after the peer has
- * padded the commitment with tiny HTLCs.
- */
-const COSTLY_WEIGHT = 4_000;
 
-/** Fee-bumps a sweep to `feeratePerKw`, unless it already pays that much. Returns true if the sweep can now confirm. */
-export type BumpSweep = (sweep: Sweep, feeratePerKw: number) => boolean;
+/**
+ * Fee-bumps a sweep to `feeratePerKw`, unless it already pays that much. Returns true if the sweep can now confirm. The
+ * sweeps that wait for its change justify raising the fee by `extraSat`, even if it has no deadline of its own.
+ */
+export type BumpSweep = (sweep: Sweep, feeratePerKw: number, extraSat: Sat) => boolean;
 
 /**
  * Returns the maximum number of outputs of a split. Each output funds one sweep per block, so a split with one output
@@ -152,7 +154,7 @@ export class UtxoSupply {
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
-      const spared = this.#spared(first.job, urgent.length, round, bumpSweep);
+      const spared = this.#spared(first.job, urgent.length, round, (sweep) => bumpSweep(sweep, estimate, budgetSat));
       // The split transaction gets one output for each sweep that lacks a UTXO, plus two extra outputs. If the split
       // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
       // sweep.
@@ -192,7 +194,10 @@ export class UtxoSupply {
   }
 
   mustWait(job: Job, round: Round): boolean {
-    return mustWait(this.#options.wallet, job, round);
+    const { wallet } = this.#options;
+    if (mustWait(wallet, job, round)) return true;
+    const isFirst = job.isFunded && this.#heldSat(this.#sweepOf(job)) === 0n;
+    return isFirst && (wouldTieUpReserve(wallet, job, round) || awaitsChange(wallet, job, round));
   }
 
   unaffordableAnchors(round: Round): Set<string> {
@@ -213,7 +218,7 @@ export class UtxoSupply {
    * `numJobs` sweeps that are waiting for a UTXO. Returns an empty set if time is too short or no change output is
    * large enough.
    */
-  #spared(job: Job, numJobs: number, round: Round, bumpSweep: BumpSweep): ReadonlySet<Sweep | undefined> {
+  #spared(job: Job, numJobs: number, round: Round, bump: (sweep: Sweep) => boolean): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
     const costly = (): Sweep[] =>
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
@@ -226,7 +231,7 @@ export class UtxoSupply {
     const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
-      holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && bumpSweep(holder, estimate);
+      holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && bump(holder);
     return new Set(hasTime && costly().some(serves) ? costly() : []);
   }
 

@@ -93,7 +93,19 @@ it.each([
   plan([htlcClaimOf(1, 50_000n, leaving(18))]);
   if (rejection) rejections.set(keyOf(1), rejection);
   const bumpSweep = supply.provide.mock.lastCall![2];
-  expect([bumpSweep(book.active()[0], askedPerKw), book.active()[0]!.feeratePerKw]).toEqual([canConfirm, paidPerKw]);
+  expect([bumpSweep(book.active()[0], askedPerKw, 0n), book.active()[0]!.feeratePerKw]).toEqual([
+    canConfirm,
+    paidPerKw,
+  ]);
+});
+
+it.each([
+  [1_000n, false],
+  [5_000n, true],
+])('a CPFP transaction without a deadline, for jobs that can spare %i sat, is raised: %s', (extraSat, isRaised) => {
+  const { plan, supply, book } = planning();
+  plan([], 100, [commitmentOf(1)]);
+  expect(supply.provide.mock.lastCall![2](book.active()[0], 3_000, extraSat)).toBe(isRaised);
 });
 
 describe('a commitment that pays enough', () => {

@@ -1,12 +1,21 @@
 import { describe, expect, it, vi } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
+import { feerateOf } from '../../../../src/bitcoin/sweep/fee-policy.ts';
 import { anchorJob, claimJob, costSat } from '../../../../src/bitcoin/sweep/job.ts';
-import { checkKeptFunds } from '../../../../src/bitcoin/sweep/spending-rules.ts';
+import { awaitsChange, checkKeptFunds, wouldTieUpReserve } from '../../../../src/bitcoin/sweep/spending-rules.ts';
 import type { ChannelClaim, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { UtxoSupply } from '../../../../src/bitcoin/sweep/utxo-supply.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
 import { bytes, fake, notedLog } from '../../../harness/chain/fakes.ts';
-import { claimOf, commitmentOf, htlcClaimOf, leaving, roundWith, sweepOf } from '../../../harness/sweep/fakes.ts';
+import {
+  claimOf,
+  commitmentOf,
+  htlcClaimOf,
+  leaving,
+  roundWith,
+  sweepOf,
+  weighing,
+} from '../../../harness/sweep/fakes.ts';
 
 const urgent = (id: number, amountSat = 100_000n, blocks = 10, channelIndex = id) =>
   htlcClaimOf(id, amountSat, leaving(blocks), channelIndex);
@@ -75,7 +84,11 @@ describe('a transaction whose fee is too large to pay twice', () => {
   ])('pays for the next block in place of a split, with %s', (_name, utxoSat, short) => {
     const { provide, bumpSweep } = holding(4_001n, utxoSat);
     expect(provide(short, holder)).toEqual([]);
-    expect(bumpSweep).toHaveBeenCalledWith(expect.objectContaining({ feeSat: 4_001n }), 1_000);
+    expect(bumpSweep).toHaveBeenCalledWith(
+      expect.objectContaining({ feeSat: 4_001n }),
+      1_000,
+      25_000n * BigInt(short.length),
+    );
   });
 
   it.each([
@@ -237,10 +250,21 @@ describe('a split that waits', () => {
   ])(
     'at %i sat/kw rises by a quarter with each block, at least to the estimate (height %i)',
     (feeratePerKw, height, rates) => {
-      const { provide } = supplyOf({ 11: 1_000_000n, 12: 2_000_000n }, [sweepOf([], [11], { feeratePerKw })]);
-      expect(provide([urgent(1)], [], height)).toMatchObject(rates.map((rate) => ({ id: 11, feeratePerKw: rate })));
+      const { provide } = supplyOf({ 11: 1_000_000n, 12: 2_000_000n }, [
+        sweepOf([], [11], { feeratePerKw, firstHeight: height }),
+      ]);
+      const made = provide([urgent(1)], [], height);
+      expect(made).toMatchObject(rates.map((rate) => ({ id: 11, feeratePerKw: rate })));
     },
   );
+
+  it('offers its budget while the claim still has four blocks', () => {
+    const split = sweepOf([], [11]);
+    const rateAt = (height: number) =>
+      (supplyOf({ 11: 1_000_000n }, [split]).provide([urgent(1)], [], height)[0] as Sweep).feeratePerKw;
+    const maxPerKw = feerateOf(25_000n, split.transaction.weight() + 8);
+    expect([103, 106].map(rateAt)).toEqual([1_000 + Math.floor((maxPerKw - 1_000) / 8), maxPerKw]);
+  });
 
   it('is left to the wallet once that builds on it', () => {
     const { provide, wallet } = supplyOf({ 11: 1_000_000n, 12: 50_000n }, [sweepOf([], [11])]);
@@ -314,4 +338,34 @@ describe('a fee must leave in the wallet', () => {
       expect.objectContaining({ code: 'insufficient_funds', details: { neededSat: feeSat + keptSat, availableSat } }),
     );
   });
+});
+
+it.each([
+  ['waits if its UTXOs would mostly pay for themselves', 3, [543n], 2n * COST_SAT, true],
+  ['does not in its last two blocks', 2, [543n], 2n * COST_SAT, false],
+  ['does not if the change is small', 3, [543n], 2n * COST_SAT - 1n, false],
+  ['does not if the larger UTXOs suffice', 3, [COST_SAT, 543n], 2n * COST_SAT, false],
+  ['does not without small UTXOs', 3, [544n], 2n * COST_SAT, false],
+])('a claim beside unconfirmed change %s', (_name, blocks, utxosSat, changeSat, waits) => {
+  const reserve = { utxos: () => utxosSat.map((amountSat) => ({ amountSat })) };
+  const wallet = { reserve, ownChange: () => [{ amountSat: changeSat }] };
+  expect(awaitsChange(fake(wallet), claimJob([urgent(1, 100_000n, blocks)]), roundWith([]))).toBe(waits);
+});
+
+it.each([
+  ['waits if the other UTXOs do not back the HTLCs', {}, 29_999n, true],
+  ['does not if they do', {}, 30_000n, false],
+  ['does not with a deadline', { deadline: leaving(100) }, 0n, false],
+  ['does not if it is cheap to replace', { commitment: weighing(3_000, 1) }, 0n, false],
+])('the CPFP transaction of a padded commitment %s', (_name, members, secondSat, waits) => {
+  const bump = commitmentOf(1, { commitment: weighing(20_000, 1), ...members });
+  const round = roundWith([], [bump]);
+  const reserve = {
+    utxos: () => [{ amountSat: 900_000n }, { amountSat: secondSat }],
+    worthSat: ([second]: { amountSat: bigint }[]) => second!.amountSat,
+    htlcNeedSat: () => 30_000n,
+  };
+  expect(wouldTieUpReserve(fake({ reserve }), anchorJob([...round.claims.values()][0]!, bump, round), round)).toBe(
+    waits,
+  );
 });

@@ -208,7 +208,10 @@ describe('the fee reserve', () => {
       .mockResolvedValueOnce(4_000)
       .mockRejectedValueOnce(new Error('none'));
     for (const _ of [1, 2, 3]) rates.push(await reserve.update().then(() => reserve.feeratePerKw));
-    expect([rates, chain.feeratePerKw.mock.lastCall]).toEqual([[2_500, 8_000, 8_000], [6]]);
+    expect([rates, chain.feeratePerKw.mock.lastCall]).toEqual([
+      [2_500, 8_000, 8_000],
+      [6, 4_000],
+    ]);
   });
 
   it('needs no estimate without channels', async () => {
