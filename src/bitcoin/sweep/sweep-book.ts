@@ -1,4 +1,4 @@
-import { sumOf, type Sat } from '../../../protocols/units.ts';
+import type { Sat } from '../../../protocols/units.ts';
 import { dryRun, type Database } from '../../common/storage/database.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
@@ -29,10 +29,10 @@ export class SweepBook {
    */
   readonly #suspended = new Set<string>();
   /**
-   * Caches the total value of each sweep's wallet inputs. Every time we build a sweep, `heldSat` reads this total for
-   * all other sweeps.
+   * Caches the amounts of each sweep's wallet inputs. Every time we build a sweep, `heldSat` reads them for all other
+   * sweeps.
    */
-  readonly #valuesSat = new WeakMap<Sweep, Sat>();
+  readonly #utxos = new WeakMap<Sweep, readonly { readonly amountSat: Sat }[]>();
 
   constructor(database: Database, wallet: SweepWallet | undefined) {
     this.#database = database;
@@ -60,7 +60,7 @@ export class SweepBook {
   }
 
   /**
-   * Returns the total value of the wallet UTXOs that each channel's sweeps spend, keyed by channel index. Suspended
+   * Returns how much the wallet UTXOs of each channel's sweeps can pay in fees, keyed by channel index. Suspended
    * sweeps and the sweep `replaced` are not counted.
    */
   heldSat(replaced?: Sweep): Map<number, Sat> {
@@ -217,10 +217,12 @@ export class SweepBook {
   }
 
   #utxosSat(sweep: Sweep): Sat {
-    const sat =
-      this.#valuesSat.get(sweep) ?? sumOf(walletInputsOf(sweep).map((utxo) => this.#wallet?.utxoSat(utxo) ?? 0n));
-    this.#valuesSat.set(sweep, sat);
-    return sat;
+    const wallet = this.#wallet;
+    if (wallet === undefined) return 0n;
+    const utxos = this.#utxos.get(sweep) ?? walletInputsOf(sweep).map((utxo) => ({ amountSat: wallet.utxoSat(utxo) }));
+    this.#utxos.set(sweep, utxos);
+    // Small UTXOs count for little while they are free, and must not back more once a sweep holds them.
+    return utxos.length > 1 ? wallet.reserve.worthSat(utxos) : (utxos[0]?.amountSat ?? 0n);
   }
 
   #lacksUtxos(sweep: Sweep): boolean {
