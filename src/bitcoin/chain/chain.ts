@@ -167,9 +167,9 @@ export interface Chain {
   ): Promise<Transaction[]>;
   /**
    * Returns the feerate for a confirmation within `targetBlocks`, in sat per 1,000 weight units. It is never below
-   * `FLOOR_FEERATE_PER_KW`. `lastPerKw` is the caller's last estimate. Except on regtest, it stands in for a missing one.
+   * `FLOOR_FEERATE_PER_KW`. If there is no estimate, `whenMissing` is called and may return one, except on regtest.
    */
-  feeratePerKw(targetBlocks: number, lastPerKw?: number): Promise<number>;
+  feeratePerKw(targetBlocks: number, whenMissing?: () => number | undefined): Promise<number>;
   /**
    * Returns the lowest feerate that the backend's mempool accepts, in sat per 1,000 weight units. It is never below
    * `FLOOR_FEERATE_PER_KW`.

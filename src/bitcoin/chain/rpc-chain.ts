@@ -208,11 +208,11 @@ export class RpcChain implements Chain {
     return transactions;
   }
 
-  async feeratePerKw(targetBlocks: number, lastPerKw?: number): Promise<number> {
+  async feeratePerKw(targetBlocks: number, whenMissing?: () => number | undefined): Promise<number> {
     const { rpc, maxFeeratePerKw = DEFAULT_MAX_FEERATE_PER_KW } = this.#options;
     const options = (await this.#version()) >= CORE_32 ? FROM_BLOCKS_ONLY : [];
     const { feerate } = await ask(rpc, answers.smartFee, 'estimatesmartfee', [targetBlocks, ...options]);
-    const estimate = feerate === undefined ? await this.#fallback(targetBlocks, lastPerKw) : perKw(feerate);
+    const estimate = feerate === undefined ? await this.#fallback(targetBlocks, whenMissing) : perKw(feerate);
     // Raise the estimate to the mempool minimum, since the backend would reject a transaction that pays less.
     return Math.max(
       FLOOR_FEERATE_PER_KW,
@@ -229,11 +229,12 @@ export class RpcChain implements Chain {
     return ask(this.#options.rpc, answers.blockchainInfo, 'getblockchaininfo');
   }
 
-  async #fallback(targetBlocks: number, lastPerKw: number | undefined): Promise<number> {
+  async #fallback(targetBlocks: number, whenMissing?: () => number | undefined): Promise<number> {
     const { fallbackFeeratePerKw } = this.#options;
     if (fallbackFeeratePerKw !== undefined) return fallbackFeeratePerKw;
     const network = await this.network();
     if (network === 'regtest') return REGTEST_FALLBACK_FEERATE_PER_KW;
+    const lastPerKw = whenMissing?.();
     if (lastPerKw !== undefined) return lastPerKw;
     // A test network may have too few transactions for an estimate, so we fall back to the mempool minimum. On mainnet
     // we throw instead, because the mempool minimum does not tell us what feerate will confirm.

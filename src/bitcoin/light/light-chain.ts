@@ -236,14 +236,15 @@ export class LightChain implements Chain {
     return outpoints.length === 0 ? [] : this.#relay.spendsOf(outpoints, likely);
   }
 
-  async feeratePerKw(targetBlocks: number, lastPerKw?: number): Promise<number> {
+  async feeratePerKw(targetBlocks: number, whenMissing?: () => number | undefined): Promise<number> {
     const floor = await this.floorFeeratePerKw();
     const { name } = this.#options.network;
     // Nobody competes for the blocks of regtest.
     const least = name === 'regtest' ? Math.max(floor, REGTEST_FALLBACK_FEERATE_PER_KW) : floor;
     await this.#sampleNewest();
     const estimate =
-      estimateFeeratePerKw(this.#store.samples(), targetBlocks, floor) ?? (name === 'regtest' ? undefined : lastPerKw);
+      estimateFeeratePerKw(this.#store.samples(), targetBlocks, floor) ??
+      (name === 'regtest' ? undefined : whenMissing?.());
     if (estimate === undefined && name === 'main') throw new FeeEstimateUnavailableError(targetBlocks);
     return Math.min(Math.max(estimate ?? least, least), DEFAULT_MAX_FEERATE_PER_KW);
   }

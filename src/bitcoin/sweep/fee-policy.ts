@@ -24,7 +24,10 @@ export const MIN_RAMP_BLOCKS = 4;
  */
 export const ESTIMATE_TARGETS = [2, 6, 12, 36, 144] as const;
 
-export type FeeEstimates = Readonly<Record<(typeof ESTIMATE_TARGETS)[number], number>>;
+export type FeeEstimates = Readonly<Record<(typeof ESTIMATE_TARGETS)[number], number>> & {
+  /** True if the backend has no estimate for the next blocks, so that these figures are old or assumed. */
+  readonly isMissing?: true;
+};
 
 /** Returns the fee for a weight, rounded up. */
 export function feeOf(weight: number, feeratePerKw: number): Sat {

@@ -16,6 +16,7 @@ export class FeeSource {
   readonly #known = new Map<number, number>();
   readonly #lastPerKw: () => number | undefined;
   #askedAt: number | undefined;
+  readonly #missing = new Set<number>();
 
   /** An idle sweeper asks for no estimates, so `lastPerKw` may return a newer one than this cache has. */
   constructor(chain: Pick<Chain, 'feeratePerKw'>, logger: Logger, lastPerKw = (): number | undefined => undefined) {
@@ -29,8 +30,13 @@ export class FeeSource {
    */
   async estimates(height: number): Promise<FeeEstimates | undefined> {
     for (const target of height === this.#askedAt ? [] : ESTIMATE_TARGETS) {
+      this.#missing.delete(target);
+      const whenMissing = (): number | undefined => {
+        this.#missing.add(target);
+        return this.#lastPerKw();
+      };
       try {
-        this.#known.set(target, await this.#chain.feeratePerKw(target, this.#lastPerKw()));
+        this.#known.set(target, await this.#chain.feeratePerKw(target, whenMissing));
       } catch (error) {
         if (error instanceof ChainUnavailableError) return undefined;
         this.#logger.debug({ err: error, target }, 'the chain backend has no feerate estimate');
@@ -38,6 +44,7 @@ export class FeeSource {
     }
     this.#askedAt = height;
     const known = (target: number): number => this.#known.get(target) ?? UNKNOWN_FEERATE_PER_KW;
-    return { 2: known(2), 6: known(6), 12: known(12), 36: known(36), 144: known(144) };
+    const estimates = { 2: known(2), 6: known(6), 12: known(12), 36: known(36), 144: known(144) };
+    return this.#missing.has(2) ? { ...estimates, isMissing: true } : estimates;
   }
 }

@@ -4,7 +4,7 @@ import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import { paddingBudgetSat, paddingSat } from './enforcement.ts';
+import { forceCloseWeight, paddingBudgetSat, paddingSat } from './enforcement.ts';
 import {
   blocksLeft,
   budgetSat,
@@ -152,10 +152,8 @@ export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height
     isFunded: true,
   };
   if (splice?.hasPeerPart) return job;
-  const raised = withSubsidy(
-    withPadding(job, parent, estimateFor(estimates, blocksLeft({ height, deadline }))),
-    parent,
-  );
+  const estimate = estimateFor(estimates, blocksLeft({ height, deadline }));
+  const raised = withSubsidy(withPadding(job, parent, estimate, estimates.isMissing === true), parent);
   return { ...raised, budgetSat: limited(raised.budgetSat, [anchor]) };
 }
 
@@ -171,12 +169,17 @@ function withSubsidy(job: Job, parent: CommitmentBump): Job {
  * would not enforce the real HTLCs. We raise the budget only if:
  * - at least one HTLC is worth the fee to claim it, and
  * - the raised budget is enough to pay the estimated feerate.
+ *
+ * If `estimate` is only a guess, the ramp must find the market's feerate. We then pay for the padding at any feerate that
+ * we would offer without it.
  */
-function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
+function withPadding(job: Job, parent: CommitmentBump, estimate: number, isGuess: boolean): Job {
   const { commitment, valueAtStakeSat, largestAtStakeSat = 0n } = parent;
   if (budgetSat(largestAtStakeSat, false) < feeOf(HTLC_TRANSACTION_WEIGHT, estimate)) return job;
   const format = commitment.version === TRUC_VERSION ? 'zero_fee' : 'anchors';
-  const terms = [format, commitment.weight(), valueAtStakeSat, estimate] as const;
+  const unpaddedPerKw = feerateOf(job.urgencyBudgetSat, forceCloseWeight(format, 1, 0));
+  const paddingPerKw = isGuess ? Math.max(estimate, unpaddedPerKw) : estimate;
+  const terms = [format, commitment.weight(), valueAtStakeSat, paddingPerKw] as const;
   const padded = { ...job, paddingBudgetSat: paddingBudgetSat(...terms), presentPaddingSat: paddingSat(...terms) };
   const raisedSat = maxOf(job.budgetSat, job.urgencyBudgetSat + padded.paddingBudgetSat);
   return costSat(job, estimate) > raisedSat ? job : { ...padded, budgetSat: raisedSat };

@@ -352,8 +352,8 @@ export class FeeReserve {
   async update(): Promise<void> {
     const { chain, alarms, wallet } = this.#options;
     if (this.#groups.count('needsReserve') > 0 || this.neededSat() > 0n) {
-      const lastPerKw = Math.ceil(this.#feeratePerKw / FEERATE_MULTIPLE);
-      const estimate = await chain.feeratePerKw(TARGET_BLOCKS, lastPerKw).catch(() => lastPerKw);
+      const lastPerKw = (): number => Math.ceil(this.#feeratePerKw / FEERATE_MULTIPLE);
+      const estimate = await chain.feeratePerKw(TARGET_BLOCKS, lastPerKw).catch(lastPerKw);
       const beforePerKw = this.#feeratePerKw;
       this.#feeratePerKw = Math.max(this.#floorPerKw, estimate * FEERATE_MULTIPLE);
       if (this.#feeratePerKw !== beforePerKw) this.#options.store?.setFeerate(this.#feeratePerKw);

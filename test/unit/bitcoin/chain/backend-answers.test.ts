@@ -72,7 +72,7 @@ describe('a backend', () => {
       getmempoolinfo: { mempoolminfee: 0.00002 },
       getblockchaininfo: { chain: network, blocks: 1, bestblockhash: hashOf(1) },
     });
-    expect(await chain.feeratePerKw(6, lastPerKw)).toBe(feeratePerKw);
+    expect(await chain.feeratePerKw(6, () => lastPerKw)).toBe(feeratePerKw);
   });
 
   it.each([

@@ -210,7 +210,7 @@ describe('the fee reserve', () => {
     for (const _ of [1, 2, 3]) rates.push(await reserve.update().then(() => reserve.feeratePerKw));
     expect([rates, chain.feeratePerKw.mock.lastCall]).toEqual([
       [2_500, 8_000, 8_000],
-      [6, 4_000],
+      [6, expect.toSatisfy((last: () => number) => last() === 4_000)],
     ]);
   });
 

@@ -13,6 +13,8 @@ import type { Stake } from './holdings.ts';
 
 /** Without a deadline a node pays an estimate. A replacement of its own transaction may cost so many times that. */
 const REPLACEMENT_FACTOR = 2;
+/** A commitment with one HTLC output and its CPFP transaction weigh at least this. */
+const MIN_CLOSE_WEIGHT = 1_600;
 /** No node of a life has a higher dust limit. */
 const DUST_CHANGE_SAT = 1_000n;
 
@@ -77,19 +79,28 @@ function claimBudgets({ holdings, statement, weather, chain }: Evidence): Map<st
   }
   const estimatePerKw = weather.highestPerKw('nextPerKw', chain.height);
   for (const [key, stake] of holdings.stakes)
-    budgets.set(key, maxOf(budgetOf(stake, estimatePerKw), isSubsidised(stake) ? LEAST_CHILD_BUDGET_SAT : 0n));
+    budgets.set(
+      key,
+      maxOf(budgetOf(stake, estimatePerKw, weather.wasBlind), isSubsidised(stake) ? LEAST_CHILD_BUDGET_SAT : 0n),
+    );
   return budgets;
 }
 
 /** A claim may pay half of its value, a penalty all, and a commitment's child half of the victim's money in that. */
-function budgetOf({ kind, amountSat, closing: { commitment, isRevoked } }: Stake, estimatePerKw: number): Sat {
+function budgetOf(
+  { kind, amountSat, closing: { commitment, isRevoked } }: Stake,
+  estimatePerKw: number,
+  wasBlind: boolean,
+): Sat {
   if (!kind.endsWith('anchor')) return isRevoked && kind !== 'to_remote' ? amountSat : amountSat / 2n;
   const peers = isRevoked ? undefined : commitment.isVictims ? 'to_remote' : 'to_local';
   const ownSat = sumOf(commitment.built.outputs.map((each) => (each.kind === peers ? 0n : each.amountSat)));
   const htlcs = commitment.built.htlcs.map(({ htlc }) => htlc);
   const totalSat = (some: typeof htlcs): Sat => sumOf(some.map(({ amountMsat }) => toSatFloor(amountMsat)));
   const junkSat = isRevoked ? 0n : totalSat(htlcs.filter(isJunk));
-  const moreSat = paddingSat(htlcs.length, commitment.isZeroFee, totalSat(htlcs) - junkSat, estimatePerKw);
+  const stakeSat = totalSat(htlcs) - junkSat;
+  const unpaddedPerKw = wasBlind ? Number((500n * stakeSat) / BigInt(MIN_CLOSE_WEIGHT)) : 0;
+  const moreSat = paddingSat(htlcs.length, commitment.isZeroFee, stakeSat, Math.max(estimatePerKw, unpaddedPerKw));
   return ANCHOR_SAT + (ownSat - junkSat) / 2n + moreSat;
 }
 
@@ -104,7 +115,7 @@ function subsidyLimits({ holdings, statement, weather }: Evidence, made: readonl
   const subsidies = made.flatMap((mined) => {
     const stake = holdings.stakes.get(mined.spends[0] ?? '');
     if (stake === undefined || !isSubsidised(stake) || ordered.includes(stake.closing.mined.txid)) return [];
-    const budgetSat = budgetOf(stake, weather.highestPerKw('nextPerKw', mined.height));
+    const budgetSat = budgetOf(stake, weather.highestPerKw('nextPerKw', mined.height), weather.wasBlind);
     return { height: mined.height, amountSat: maxOf(holdings.feeSat(mined) - budgetSat, 0n) };
   });
   return subsidies.map(({ height: last }) => {

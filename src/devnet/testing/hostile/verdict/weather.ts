@@ -17,12 +17,15 @@ const FALLBACK_PER_KW = 2_500;
 
 export class Weathers {
   readonly #byHeight = new Map<number, Weather>();
+  /** The backend has had no estimate at some height. */
+  wasBlind = false;
 
   get firstHeight(): number {
     return Math.min(...this.#byHeight.keys());
   }
 
   note(height: number, askedPerKw: number, market: FeeMarket): void {
+    this.wasBlind ||= market.estimatePerKw(1) === undefined;
     const lastPerKw = this.#byHeight.get(height - 1)?.soonPerKw ?? 0;
     const estimate = (target: number, fallbackPerKw = Math.max(FALLBACK_PER_KW, lastPerKw)): number =>
       Math.max(market.estimatePerKw(target) ?? fallbackPerKw, market.floorPerKw);
