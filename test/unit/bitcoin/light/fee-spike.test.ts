@@ -82,7 +82,7 @@ function estimatesAt(blocks: readonly ModelBlock[], height: number): FeeEstimate
   const samples = blocks.slice(Math.max(0, height + 1 - SAMPLED_BLOCKS), height + 1);
   return Object.fromEntries(
     ESTIMATE_TARGETS.map((target) => [target, estimateFeeratePerKw(samples, target, FLOOR)]),
-  ) as FeeEstimates;
+  ) as unknown as FeeEstimates;
 }
 
 interface Run {

@@ -14,7 +14,7 @@ import type { Stake } from './holdings.ts';
 /** Without a deadline a node pays an estimate. A replacement of its own transaction may cost so many times that. */
 const REPLACEMENT_FACTOR = 2;
 /** A commitment with one HTLC output and its CPFP transaction weigh at least this. */
-const MIN_CLOSE_WEIGHT = 1_600;
+const MIN_CLOSE_WEIGHT = 2_000;
 /** No node of a life has a higher dust limit. */
 const DUST_CHANGE_SAT = 1_000n;
 
