@@ -12,7 +12,7 @@ export interface Weather {
   readonly latePerKw: number;
 }
 
-/** While its backend has no estimate, a node takes its last one for 6 blocks, or at most this. */
+/** Without an estimate, a node pays no more than this feerate or its last 6-block estimate, whichever is higher. */
 const FALLBACK_PER_KW = 2_500;
 
 export class Weathers {
