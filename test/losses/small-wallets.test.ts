@@ -71,6 +71,21 @@ describe('a channel with 30 slots for outputs', () => {
     expect(payer.node.payments.getPayment(hash)).toMatchObject({ status: 'succeeded' });
   });
 
+  it('warns of a new invoice while hold invoices take all slots, unless its HTLC would be dust', async () => {
+    const [mesh, node, payer] = await starOf(['node', 'payer'], [3_000_000n]);
+    const hold = (count: number) =>
+      mesh.outcome(Promise.all(Array.from({ length: count }, () => mesh.pay(payer, node, 1_000_000n, {}))));
+    const invoice = (amountMsat: bigint) => mesh.outcome(apiOfNode(node.node).invoice({ amountMsat }));
+    await hold(29);
+    await mesh.runFor(2_000);
+    expect((await invoice(1_000_000n)).inboundWarning).toBeUndefined();
+    await hold(1);
+    await mesh.runFor(2_000);
+    const { inboundWarning, unpayable } = await invoice(1_000_000n);
+    expect([inboundWarning, unpayable]).toEqual([expect.stringContaining('all HTLC slots are in use'), undefined]);
+    expect((await invoice(100_000n)).inboundWarning).toBeUndefined();
+  });
+
   it('passes dust while a larger payment waits for a slot', async () => {
     const [mesh, node, payer] = await starOf(['node', 'payer'], []);
     const held = await mesh.outcome(

@@ -248,6 +248,7 @@ function refusedByOne(parts: BuyerParts, refusal: Refusal, trustLeftMsat: Msat):
     trust: untilConfirmed(trustLeftMsat),
     reserve: 'if it arrives over a channel for which the fee reserve is too small to claim the HTLC on chain',
     risk: 'if it arrives over a channel in which it would exceed the limits on money at risk',
+    slots: 'unless a payment in flight ends first, since all HTLC slots are in use: see `runnel channels`',
   };
   return { kind: 'possible', reason: reasons[refusal] };
 }

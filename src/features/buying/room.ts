@@ -1,6 +1,7 @@
 /** Says how much the node's channels can receive, by the rules that decide on each HTLC when it comes. */
 import { equals } from 'uint8arrays';
 import { inboundIdOf } from '../../../machines/channel/announcement/short-ids.ts';
+import { freeSlots, slotKindOf } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import { isOpen } from '../../../machines/channel/lifecycle.ts';
 import { receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
@@ -31,8 +32,8 @@ const PAYMENTS_AHEAD = 2n;
 /** These keep a channel from receiving what its peer holds. */
 export type Hindrance = 'chain' | 'offline' | 'new' | 'busy' | 'splice' | 'trust' | 'risk';
 
-/** For these a channel fails an HTLC that its peer can offer. */
-export type Refusal = 'reserve' | 'unbought' | 'funding' | 'splice' | 'trust' | 'risk';
+/** For these a channel fails an HTLC that its peer can afford. */
+export type Refusal = 'reserve' | 'unbought' | 'funding' | 'splice' | 'trust' | 'risk' | 'slots';
 
 export interface Room {
   /** A payment of up to this amount arrives now. */
@@ -120,7 +121,12 @@ export class Rooms {
       const refusal = this.#refusalBy(part.channel, part.amountMsat);
       if (refusal !== undefined) return refusal;
     }
-    return this.#parts.reserve.refusesAny(parts, amountMsat) ? 'reserve' : undefined;
+    if (this.#parts.reserve.refusesAny(parts, amountMsat)) return 'reserve';
+    // A Runnel peer waits for a slot for HTLCs with an output, so the payment fails only if none becomes free in time.
+    const carrying = parts.filter((part) => part.amountMsat > 0n);
+    return carrying.length > 0 && carrying.every((part) => lacksSlot(part.channel, part.amountMsat))
+      ? 'slots'
+      : undefined;
   }
 
   /** Tells whether a peer has offered an HTLC with this hash, on which the node has not decided yet. */
@@ -249,5 +255,7 @@ export class Rooms {
 }
 
 const hintIdsOf = (channel: LiveChannel): (bigint | undefined)[] => [inboundIdOf(channel)];
+const lacksSlot = ({ data, htlcs }: LiveChannel, amountMsat: Msat): boolean =>
+  freeSlots(negotiated(data), htlcs, 'remote', slotKindOf(data.local, amountMsat)) === 0;
 const isConfirming = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'confirming';
 const isAnnounced = ({ value }: LiveChannel): boolean => value.announcement === 'announced';
