@@ -57,6 +57,7 @@ export interface Payment {
 
 /** A payer adds so many blocks to the expiry that an invoice demands. */
 const SPARE_BLOCKS = 6;
+const SLOT_WAIT_MS = 2_000;
 /** Junk HTLCs have this payment hash, whose preimage nobody knows, and expire so late that no run waits for them. */
 const [JUNK_HASH, JUNK_BLOCKS] = [new Uint8Array(32).fill(1), 1_000];
 
@@ -80,6 +81,8 @@ export class Payments {
   #htlcsLeft = HTLCS_PER_RUN;
   /** The answers to the victim's AMP payments, by their set ids. */
   readonly #ampSends = new Map<string, Answer>();
+  /** The references of the offers for which a neighbour's channel had no slot. */
+  readonly #withoutSlot = new Set<string>();
   #lastSetId: Uint8Array | undefined;
   /** All neighbours pay the same AMP invoice. */
   #ampInvoice: string | undefined;
@@ -193,7 +196,7 @@ export class Payments {
   }
 
   /** Lets a neighbour pay invoices of any whole node. It pays none a second time, since a payment has one HTLC here. */
-  payInvoices(from: Neighbour, invoices: readonly Invoice[]): void {
+  async payInvoices(from: Neighbour, invoices: readonly Invoice[]): Promise<void> {
     const offers = invoices.flatMap((invoice) => {
       const { paymentHash, paymentSecret = new Uint8Array(), amountMsat = 0n, payeeNodeId } = invoice;
       const hints = this.#hintsTo(invoice);
@@ -218,7 +221,17 @@ export class Payments {
         this.#offer(this.#note(hints.length === 0 ? 'receive' : 'onward', paymentHash, undefined), leg, ...route),
       ];
     });
+    await this.#offerAsSlotsFree(from, offers);
+  }
+
+  /** Waits for slots as a Runnel payer does, and gives up when none has become free. */
+  async #offerAsSlotsFree(from: Neighbour, offers: readonly AddHtlcCommand[], isRetry = false): Promise<void> {
+    this.#withoutSlot.clear();
     from.tell(...offers);
+    const waiting = offers.filter(({ reference }) => this.#withoutSlot.has(reference));
+    if (waiting.length === 0 || (isRetry && waiting.length === offers.length)) return;
+    await this.#mesh.runFor(SLOT_WAIT_MS);
+    if (from.isUsable) await this.#offerAsSlotsFree(from, waiting, true);
   }
 
   /** Returns the channels from the victim to the payee of an invoice, by its hints. */
@@ -298,6 +311,7 @@ export class Payments {
   /** Must be called with each notice of a neighbour's chart. */
   notice(peer: Neighbour, notice: HtlcNotice): void {
     if (notice.type === 'htlcReceived') return peer.tell(...this.#answerTo(peer, notice.htlc));
+    if (notice.type === 'htlcRefused' && notice.code === 'htlc_too_many') this.#withoutSlot.add(notice.reference);
     const payment = 'htlc' in notice ? this.of(notice.htlc) : undefined;
     const leg = payment?.incoming;
     if (leg !== undefined && notice.type === 'htlcFailed') leg.removal ??= 'failed';

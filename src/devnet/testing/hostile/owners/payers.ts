@@ -1,5 +1,5 @@
 /** Tells what the parties of a life could pay, by their own books. */
-import { spendableMsat } from '../../../../../machines/channel/commitments/balances.ts';
+import { freeSlots, slotKindOf, spendableMsat } from '../../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../../machines/channel/context.ts';
 import { maxOf, type Msat, type NodeId } from '../../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
@@ -21,6 +21,17 @@ export function directMsat({ neighbours, owners }: World, payer: Party, payee: O
   const owner = owners.find(({ name, member, self }) => name === payer && member.isHonest && self.isUp);
   const usable = owner?.node.channels.ofPeer(payee.nodeId).filter(({ isUsable }) => isUsable) ?? [];
   return usable.map(sendableOver).reduce(maxOf, 0n);
+}
+
+/** Tells whether all of a party's channels with a whole node lack a slot for an HTLC of this amount. */
+export function lacksSlot({ neighbours, owners }: World, payer: Party, payee: Owner, amountMsat: Msat): boolean {
+  const isFull = ({ data, htlcs }: Pick<LiveChannel, 'data' | 'htlcs'>): boolean =>
+    freeSlots(negotiated(data), htlcs, 'local', slotKindOf(data.remote, amountMsat)) === 0;
+  const neighbour = neighbours.find(({ name }) => name === payer);
+  if (neighbour !== undefined) return isFull(neighbour.context);
+  const owner = owners.find(({ name, self }) => name === payer && self.isUp);
+  const usable = owner?.node.channels.ofPeer(payee.nodeId).filter(({ isUsable }) => isUsable) ?? [];
+  return usable.length > 0 && usable.every(isFull);
 }
 
 /** Returns about what an honest party can pay to a whole node, directly or through the victim, who takes a fee. */

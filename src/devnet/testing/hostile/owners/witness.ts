@@ -11,7 +11,7 @@ import { typeOf } from '../../simulated/node.ts';
 import type { Party } from '../moves.ts';
 import type { World } from '../world.ts';
 import type { Owner } from './owner.ts';
-import { directMsat, isOpenWith, sendableOver } from './payers.ts';
+import { directMsat, isOpenWith, lacksSlot, sendableOver } from './payers.ts';
 
 /** These change what a channel can take, and the payee could not know of them when it answered. */
 const CHANGES = /^(stfu|splice_|tx_|shutdown|update_fee|channel_reestablish)/;
@@ -88,7 +88,10 @@ export class Witness {
     if (!isCalm || this.#wasHtlcUnderWay() || !payee.member.isHonest) return [];
     return [...this.#requests].flatMap(([hash, request]) => {
       const offers = this.#offersOf(hash);
-      return offers === undefined ? [] : [{ payee, way, isPaid: this.#isPaid(hash), ...request, ...offers }];
+      if (offers === undefined) return [];
+      // Held payments keep their slots, and a payer without a slot has no route.
+      const isBlocked = request.payerMsat > 0n && lacksSlot(this.#world, this.#payer, payee, request.amountMsat);
+      return { payee, way, isPaid: this.#isPaid(hash), ...request, ...offers, ...(isBlocked && { payerMsat: 0n }) };
     });
   }
 
