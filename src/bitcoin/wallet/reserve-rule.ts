@@ -104,12 +104,16 @@ export class ReserveRule {
    * UTXO. If that is impossible, we count only the largest UTXO. This makes the result smaller than the required fee
    * reserve, so the caller's reserve check fails.
    */
-  worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
-    if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
+  worthSat(
+    utxos: readonly { readonly amountSat: Sat }[],
+    singlesSat: readonly Sat[] = [],
+    feeratePerKw: number = this.#feeratePerKw,
+  ): Sat {
+    if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, feeratePerKw, 1);
     // The maximum number of inputs in a CPFP transaction depends on our channels' commitment formats. Look that limit
     // up only if we have more UTXOs than the strictest format allows. Usually we have fewer.
     const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.maxInputs() : MAX_FEE_INPUTS.anchors;
-    return worthForFees(utxos, this.#feeratePerKw, maxInputs);
+    return worthForFees(utxos, feeratePerKw, maxInputs);
   }
 
   /** Returns how many UTXOs count towards the reserve: as many as any of our channels' CPFP transactions may spend. */
@@ -118,8 +122,9 @@ export class ReserveRule {
   }
 
   /** Returns the amount that the wallet can pay in fees after a sweep, counting the sweep's change. */
-  afterSweepSat({ utxos, changeSat }: Spending, singlesSat: readonly Sat[]): Sat {
-    return this.worthSat([...without(this.#utxoSet.confirmed(), utxos), { amountSat: changeSat }], singlesSat);
+  afterSweepSat({ utxos, changeSat }: Spending, singlesSat: readonly Sat[], feeratePerKw?: number): Sat {
+    const left = [...without(this.#utxoSet.confirmed(), utxos), { amountSat: changeSat }];
+    return this.worthSat(left, singlesSat, feeratePerKw);
   }
 
   /**

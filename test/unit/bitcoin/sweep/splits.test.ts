@@ -338,6 +338,24 @@ describe('a fee must leave in the wallet', () => {
       expect.objectContaining({ code: 'insufficient_funds', details: { neededSat: feeSat + keptSat, availableSat } }),
     );
   });
+
+  it.each([
+    ['small UTXOs for its own claims, if they can pay at its feerate', leaving(9), 1_000n, 2_104n, true],
+    ['no less than those claims need', leaving(9), 1_000n, 2_103n, false],
+    ['no small UTXOs for other channels', leaving(9), 999n, 99_000n, false],
+    ['no small UTXOs if it can wait', undefined, 7_000n, 99_000n, false],
+  ])('%s', (_name, deadline, leftSat, atOwnFeerateSat, isAllowed) => {
+    const reserve = {
+      availableSat: () => 100_000n,
+      afterSweepSat: (_spending: unknown, _singles: unknown, perKw?: number) =>
+        perKw === 1_000 ? atOwnFeerateSat : leftSat,
+    };
+    const job = { ...cpfp({ numHtlcTransactions: 1 }), deadline };
+    const kept = { ...others, backedSat: 1_000n, share };
+    const check = () => checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), 1_000n, fake(kept));
+    if (isAllowed) expect(check).not.toThrow();
+    else expect(check).toThrow('deposit more');
+  });
 });
 
 it.each([
