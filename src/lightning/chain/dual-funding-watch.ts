@@ -13,6 +13,7 @@ import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import { largestFirst } from '../../bitcoin/wallet/coin-selection.ts';
 import type { Outpoint } from '../../bitcoin/wallet/records.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -24,6 +25,7 @@ import { CLOSING_TARGET_BLOCKS, estimateFor } from '../fees/feerates.ts';
 import type { Funding } from './funding.ts';
 import { nameOf } from './onchain-resolver.ts';
 import { raiseReclaim, reclaimFees, recordReclaim } from './reclaiming.ts';
+import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
 /**
  * If a funding transaction has inputs from the peer and is not in our mempool after this many blocks, we reclaim our
@@ -52,6 +54,7 @@ export interface DualFundingWatchOptions {
   readonly funding: Pick<Funding, 'broadcast'>;
   readonly tasks: Tasks;
   readonly logger: Logger;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly irrevocableDepth: number;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
 }
@@ -82,12 +85,13 @@ export class DualFundingWatch {
 
   #follow(channel: LiveChannel): void {
     const { index, data, value, lifecycle } = channel;
-    const { tasks, wallet, submit } = this.#options;
+    const { tasks, wallet, alarms, submit } = this.#options;
     const isOpening = isDualFundingPending(data) && !channel.isEnded;
     // Skip a channel that is still `opening`. It is not stored yet, and its timeout is enforced by the code that opens
     // or accepts the channel.
     if (isOpening ? lifecycle === 'opening' : !this.#phases.has(index)) return;
     if (!reservesUtxos(channel)) wallet.release(spliceReference(index));
+    if (withheldAttempt(channel) === undefined) alarms.clear('unconfirmed', alarmKeyOf(channel));
     const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
     const phase = PHASES.find(({ states }) => states.some(isIn));
     const abort = (): void => submit(index, { type: 'abortSplice', reason: 'the peer did not go on in time' });
@@ -101,9 +105,21 @@ export class DualFundingWatch {
   async watch(height: number): Promise<void> {
     for (const channel of this.#options.channels.where(hasPendingDualFunding)) {
       this.#follow(channel);
+      this.#reportWithheld(channel, height);
       if (reservesUtxos(channel)) await this.#poll(channel, height);
       else if (!channel.isConfirmed && isDualFundingPending(channel.data)) this.#giveUp(channel, height);
     }
+  }
+
+  /** `UnconfirmedWatch` knows only the transactions that we can broadcast. */
+  #reportWithheld(channel: LiveChannel, height: number): void {
+    const [attempt, waited] = [withheldAttempt(channel), height - channel.data.openedAtHeight];
+    if (attempt === undefined || waited < PATIENCE_BLOCKS) return;
+    this.#options.alarms.raise('unconfirmed', alarmKeyOf(channel), {
+      message: `channel ${nameOf(channel)}: the funding transaction ${displayTxid(attempt.funding.txid)} has been unconfirmed for ${waited} blocks, and the peer has not sent its signatures`,
+      advice: `run \`runnel close ${nameOf(channel)} --force\` to take your UTXOs back, or wait: the node does so itself ${STALLED_BLOCKS} blocks after the opening, if the peer has contributed`,
+      channelIndex: channel.index,
+    });
   }
 
   async #poll(channel: LiveChannel, height: number): Promise<void> {
@@ -211,6 +227,16 @@ export class DualFundingWatch {
     if (removed !== undefined) return this.#options.wallet.isBuiltOn(removed) ? [] : utxos;
     return utxos.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? utxos : [];
   }
+}
+
+const alarmKeyOf = ({ index }: LiveChannel): string => `opening-${index}`;
+
+/** Returns the funding attempt that locks our UTXOs, if the peer has signed none of those that we have signed. */
+function withheldAttempt(channel: LiveChannel): Splice | undefined {
+  const attempts = channel.isConfirmed || !reservesUtxos(channel) ? [] : signedOpenings(channel.data);
+  const isWithheld = ({ remoteSignatures, rival, contribution }: Splice): boolean =>
+    remoteSignatures === undefined && rival === undefined && contribution.inputs.length > 0;
+  return attempts.every(isWithheld) ? attempts.at(-1) : undefined;
 }
 
 function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMempool: boolean): string | undefined {

@@ -78,6 +78,7 @@ function watching(channel: LiveChannel, light?: object) {
   const clock = new VirtualClock();
   const { logger, lines } = notedLog();
   const { submit, types } = notedEvents();
+  const alarms = { raise: vi.fn(), clear: vi.fn() };
   const fundings = new DualFundingWatch(
     fake({
       channels: channelsOf([channel]),
@@ -86,6 +87,7 @@ function watching(channel: LiveChannel, light?: object) {
       funding: { broadcast },
       tasks: new Tasks(clock),
       logger,
+      alarms,
       irrevocableDepth: 100,
       submit,
     }),
@@ -97,8 +99,35 @@ function watching(channel: LiveChannel, light?: object) {
   const hasFailed = () => lines.some((line) => line.includes('could not yet reclaim'));
   const changed = (now: LiveChannel, before: unknown = 'confirming') =>
     fundings.changed(now, fake({ lifecycle: before }));
-  return { changed, after, world, wallet, chain, broadcast, recorded, offeredSat, clock, types, hasFailed };
+  return { changed, after, alarms, world, wallet, chain, broadcast, recorded, offeredSat, clock, types, hasFailed };
 }
+
+describe('a dual funding whose signatures the peer withholds', () => {
+  const withheld = (members: object = {}) =>
+    attemptOf(shared, { contribution, remoteSignatures: undefined, signsFirst: true, localSignatures: {}, ...members });
+
+  it('raises an alarm after 36 blocks, which ends when the transaction confirms', async () => {
+    const { after, changed, alarms } = watching(opening([withheld()]));
+    await after(35);
+    expect(alarms.raise).not.toHaveBeenCalled();
+    await after(36);
+    const [[code, key, { message }]] = alarms.raise.mock.calls as [[string, string, { message: string }]];
+    expect([code, message]).toEqual(['unconfirmed', expect.stringContaining(shared.getId())]);
+    expect(alarms.clear).not.toHaveBeenCalled();
+    changed(fakeChannel());
+    expect(alarms.clear).toHaveBeenCalledWith(code, key);
+  });
+
+  it.each([
+    ['the peer has signed an earlier attempt', [attemptOf(shared, { contribution }), withheld()]],
+    ['it was double-spent', [withheld({ rival: { blockHeight: 110, isDeep: false } })]],
+    ['we have not contributed', [withheld({ contribution: { ...contribution, inputs: [] } })]],
+  ])('raises none of its own if %s', async (_name, attempts) => {
+    const { after, alarms } = watching(opening(attempts));
+    await after(36);
+    expect(alarms.raise).not.toHaveBeenCalled();
+  });
+});
 
 describe('a dual funding that stalls before we have signed', () => {
   it.each([
