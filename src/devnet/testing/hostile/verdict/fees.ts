@@ -58,7 +58,9 @@ export function feeLimits(evidence: Evidence): Limit[] {
 function reclaimingBudgetSat({ owner, weather }: Evidence, { spends, weight, height }: Mined): Sat {
   const contributed = spends.length === 1 ? owner.locks.contributed.get(spends[0] ?? '') : undefined;
   if (contributed === undefined) return 0n;
-  return maxOf(feeOf(weight + 40, weather.highestPerKw('nextPerKw', height)), outbiddingSat(contributed, height));
+  // The 6-block estimate looks further back, so it can exceed that for the next block.
+  const perKw = Math.max(weather.highestPerKw('nextPerKw', height), weather.highestPerKw('soonPerKw', height));
+  return maxOf(feeOf(weight + 40, perKw), outbiddingSat(contributed, height));
 }
 
 /** Returns the budget of each output that the node may claim, by its key. */

@@ -44,7 +44,7 @@ export class Weathers {
   }
 
   /** Returns the highest estimate of one kind up to a height. */
-  highestPerKw(kind: 'nextPerKw' | 'latePerKw', height: number): number {
+  highestPerKw(kind: 'nextPerKw' | 'soonPerKw' | 'latePerKw', height: number): number {
     const before = [...this.#byHeight].filter(([each]) => each <= height).map(([, weather]) => weather[kind]);
     return Math.max(this.at(height)[kind], ...before);
   }
