@@ -23,6 +23,13 @@ import { isFundedByWallet } from './worth.ts';
 export const COSTLY_WEIGHT = 4_000;
 /** A transaction within this many blocks of its deadline has no time to wait for a UTXO split to confirm. */
 export const LAST_BLOCKS = 2;
+const SPARE_BLOCKS = 6;
+
+/**
+ * A peer can delay the change that a sweep waits for, so the sweep stops waiting this many blocks before its deadline.
+ * The deadline of a CPFP transaction already includes a margin.
+ */
+export const spareBlocksOf = ({ parent }: Job): number => (parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS);
 
 /**
  * Throws `WalletError` `insufficient_funds` if a sweep's fee would use wallet funds that are reserved for enforcing
@@ -122,12 +129,12 @@ export function mustWait(wallet: SweepWallet, job: Job, { claims, parents, heigh
 }
 
 /**
- * Returns true if a high-fee CPFP transaction without a deadline could take the UTXO that backs other channels' HTLCs.
+ * Returns true if a high-fee CPFP transaction that is not urgent could take the UTXO that backs other channels' HTLCs.
  * It may stay unconfirmed for days, and outbidding it could cost more than those HTLCs are worth.
  */
-export function wouldTieUpReserve({ reserve }: SweepWallet, job: Job, { estimates }: Round): boolean {
+export function wouldTieUpReserve({ reserve }: SweepWallet, job: Job, { estimates, height }: Round): boolean {
   const feeratePerKw = minFeerate(estimates);
-  if (job.parent === undefined || job.deadline !== undefined) return false;
+  if (job.parent === undefined || isUrgent(job.deadline, height)) return false;
   if (costSat(job, feeratePerKw) <= feeOf(COSTLY_WEIGHT, feeratePerKw)) return false;
   return reserve.worthSat(reserve.utxos().slice(1)) < reserve.htlcNeedSat(job.claims[0]?.channelIndex);
 }
@@ -138,7 +145,7 @@ export function wouldTieUpReserve({ reserve }: SweepWallet, job: Job, { estimate
  */
 export function awaitsChange(wallet: SweepWallet, job: Job, { estimates, height }: Round): boolean {
   const left = blocksLeft({ deadline: job.deadline, height });
-  if (left !== undefined && left <= LAST_BLOCKS) return false;
+  if (left !== undefined && left <= spareBlocksOf(job)) return false;
   const estimate = estimateFor(estimates, left);
   const neededSat = costSat(job, estimate);
   const amounts = wallet.reserve.utxos().map(({ amountSat }) => amountSat);

@@ -76,6 +76,9 @@ const OUTBID_BLOCKS = 2;
 const TOO_EXPENSIVE =
   'confirming a transaction of a closed channel before its deadline would cost more than it is worth';
 
+const NEEDS_SECOND_UTXO =
+  "a force close waits, since its fee would tie up the funds that other channels' HTLCs need: deposit more, or run `runnel bumpfee` with the commitment's txid";
+
 /** The result of a dry run of a fee bump. `amountSat` is the value at stake in the transaction. */
 export interface RaiseEstimate extends BuiltSweep {
   readonly amountSat: Sat;
@@ -357,7 +360,9 @@ export class SweepPlanner {
    * the wallet's UTXOs or the fee budget allow.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
-    if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) {
+    const awaited = paysItself(job, feeratePerKw) ? undefined : this.#options.supply?.awaited(job, round);
+    if (awaited !== undefined) {
+      if (awaited === 'second_utxo') this.#alarm('no_fee_coins', job, NEEDS_SECOND_UTXO);
       if (isUrgent(job.deadline, round.height)) this.#shortages.set(job.claims[0], { job, feeratePerKw });
       return 'no_utxos';
     }

@@ -118,13 +118,14 @@ export class Sweeper {
     const utxosSat = (): Sat => wallet?.reserve.availableSat() ?? 0n;
     this.#strategies = new StrategyChooser({ book: this.#book, broadcaster: this.#broadcaster, isLight, utxosSat });
     this.#fundingBumper = wallet && new FundingBumper({ wallet, chain, alarms: this.#alarms, logger });
+    const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
     this.#planner = new SweepPlanner({
       book: this.#book,
       builder: new SweepBuilder({ wallet, sign, book: this.#book }),
-      supply: wallet && new UtxoSupply({ book: this.#book, wallet, logger, splitBudget }),
+      supply: wallet && new UtxoSupply({ book: this.#book, wallet, logger, splitBudget, rejectionOf }),
       emptyCloses: wallet && new EmptyCloses(database, this.#book, wallet),
       lacksCarveOut,
-      rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
+      rejectionOf,
       alarms: this.#alarms,
       logger,
     });

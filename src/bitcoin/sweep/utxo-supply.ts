@@ -17,13 +17,15 @@ import {
   wantedFeerate,
 } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
-import { costSat, type Job } from './job.ts';
+import { costSat, followingSat, type Job } from './job.ts';
+import type { RejectionOf } from './refused-sweeps.ts';
 import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
 import {
   awaitsChange,
   COSTLY_WEIGHT,
   LAST_BLOCKS,
   mustWait,
+  spareBlocksOf,
   unaffordableAnchors,
   wouldTieUpReserve,
 } from './spending-rules.ts';
@@ -41,6 +43,7 @@ export interface UtxoSupplyOptions {
   readonly book: SweepBook;
   readonly wallet: SweepWallet;
   readonly logger: Logger;
+  readonly rejectionOf: RejectionOf;
   /** A further limit on what all splits together may cost. Each split, and each fee bump of one, is charged to it. */
   readonly splitBudget?: { leftSat(): Sat; charge(feeSat: Sat): void } | undefined;
 }
@@ -62,11 +65,6 @@ const USUAL_PIECES = 25;
  * margin leaves room for RBF.
  */
 const PIECE_MARGIN = 4n;
-/**
- * A sweep that lacks UTXOs for its fee may wait until another sweep's change output confirms. It may wait only if it
- * has at least this many blocks to spare before its deadline.
- */
-const SPARE_BLOCKS = 6;
 /** While a UTXO split stays unconfirmed, we multiply its feerate by this factor at each block. */
 const GROWTH = 1.25;
 /** The fee of an RBF attempt is computed for the longest signature, and for whole virtual bytes. */
@@ -99,6 +97,13 @@ function rampedFeerate(split: Sweep, job: Job, budgetSat: Sat, { height, estimat
   const deadline = (job.deadline ?? height) - (job.parent === undefined ? MIN_RAMP_BLOCKS : 0);
   const max = feerateOf(budgetSat, split.transaction.weight() + SIGNATURE_MARGIN_WEIGHT);
   return wantedFeerate(estimates, { height, deadline, sinceHeight: split.firstHeight }, { max, maxForUrgency: max });
+}
+
+/** Lowers a split's feerate until `fundsSat` pays for both the split and the waiting `jobs` at that feerate. */
+function affordableFeerate(feeratePerKw: number, split: Sweep, jobs: readonly Job[], fundsSat: Sat): number {
+  const jobsSat = sumOf(jobs.map((job) => costSat(job, feeratePerKw) + followingSat(job, feeratePerKw)));
+  const totalSat = feeOf(split.transaction.weight(), feeratePerKw) + jobsSat;
+  return totalSat <= fundsSat ? feeratePerKw : Number((BigInt(feeratePerKw) * fundsSat) / totalSat);
 }
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
@@ -163,13 +168,32 @@ export class UtxoSupply {
         if (!spared.has(source.holder) && this.#split(source, estimate, budgetSat, height)) return;
       return;
     }
-    const [utxo] = walletInputsOf(split);
-    if (utxo === undefined || split.madeHeight >= height) return;
-    const raised = Math.min(Math.max(estimate, Math.ceil(split.feeratePerKw * GROWTH)), MAX_FEERATE_PER_KW);
+    if (split.madeHeight < height) this.#bumpSplit(split, urgent, budgetSat, round);
+  }
+
+  /**
+   * Above the estimate, a split must leave enough for the first waiting sweep, or it would be useless. Its ramp is only a
+   * guess, so that must also leave enough for the other waiting sweeps and for the other channels' HTLCs.
+   */
+  #bumpSplit(split: Sweep, urgent: readonly Shortage[], budgetSat: Sat, round: Round): void {
+    const { wallet, rejectionOf } = this.#options;
+    const { height, estimates } = round;
+    const jobs = urgent.map(({ job }) => job);
+    const [[utxo], [first]] = [walletInputsOf(split), jobs];
+    if (utxo === undefined || first === undefined) return;
+    const fundsSat = wallet.utxoSat(utxo) + wallet.reserve.availableSat();
+    const waiting = new Set(jobs.map(({ claims }) => claims[0]?.channelIndex));
+    const others = [...(wallet.reserve.enforcement()?.shares ?? [])].filter(([index]) => !waiting.has(index));
+    const spareSat = fundsSat - sumOf(others.map(([, { neededSat }]) => neededSat));
+    // A rejection for another reason than the fee is no evidence that the fee is too low, so the ramp starts anew.
+    const holder = rejectionOf(split.txid)?.kind === 'other' ? { ...split, firstHeight: height } : split;
+    const grown = Math.min(Math.ceil(split.feeratePerKw * GROWTH), MAX_FEERATE_PER_KW);
+    const raised = Math.max(estimateFor(estimates, 1), affordableFeerate(grown, split, [first], fundsSat));
+    const ramped = affordableFeerate(rampedFeerate(holder, first, budgetSat, round), split, jobs, spareSat);
     const source = { utxo, pieces: split.transaction.outs.length, holder: split };
-    const ramped = rampedFeerate(split, first.job, budgetSat, round);
-    if (ramped > raised && this.#split(source, ramped, budgetSat, height)) return;
-    this.#split(source, raised, budgetSat, height);
+    for (const feeratePerKw of ramped > raised ? [ramped, raised] : [raised])
+      if (feeratePerKw > split.feeratePerKw && this.#split(source, feeratePerKw, budgetSat, height, holder.firstHeight))
+        return;
   }
 
   /**
@@ -193,11 +217,13 @@ export class UtxoSupply {
     );
   }
 
-  mustWait(job: Job, round: Round): boolean {
+  /** Returns what a sweep must wait for before it uses the wallet's UTXOs, if anything. */
+  awaited(job: Job, round: Round): 'urgent_claims' | 'second_utxo' | 'change' | undefined {
     const { wallet } = this.#options;
-    if (mustWait(wallet, job, round)) return true;
-    const isFirst = job.isFunded && this.#heldSat(this.#sweepOf(job)) === 0n;
-    return isFirst && (wouldTieUpReserve(wallet, job, round) || awaitsChange(wallet, job, round));
+    if (mustWait(wallet, job, round)) return 'urgent_claims';
+    if (!job.isFunded || this.#heldSat(this.#sweepOf(job)) > 0n) return undefined;
+    if (wouldTieUpReserve(wallet, job, round)) return 'second_utxo';
+    return awaitsChange(wallet, job, round) ? 'change' : undefined;
   }
 
   unaffordableAnchors(round: Round): Set<string> {
@@ -224,12 +250,7 @@ export class UtxoSupply {
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
     const changeSat = (holder: Sweep): Sat =>
       this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
-    // The planned sweep `job` could wait for another sweep to confirm, and then pay its fee from that sweep's change
-    // output. A peer can delay the other sweep, though, so `job` waits only if it has blocks to spare before its
-    // deadline. A CPFP transaction for a commitment needs fewer spare blocks, because its deadline already includes a
-    // margin.
-    const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
-    const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
+    const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocksOf(job) + numJobs;
     const serves = (holder: Sweep): boolean =>
       holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && bump(holder);
     return new Set(hasTime && costly().some(serves) ? costly() : []);
@@ -295,10 +316,15 @@ export class UtxoSupply {
    * Builds and records a transaction that splits `utxo`. Returns false if the UTXO is too small to pay the fee, or if
    * the fee exceeds `budgetSat`.
    */
-  #split({ utxo, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
+  #split(
+    { utxo, pieces, holder }: Source,
+    feeratePerKw: number,
+    budgetSat: Sat,
+    height: number,
+    firstHeight = height,
+  ): boolean {
     const { book, wallet, logger, splitBudget } = this.#options;
-    const earlier = holder === book.split ? holder : undefined;
-    const [chargedSat, firstHeight] = [earlier?.feeSat ?? 0n, earlier?.firstHeight ?? height];
+    const chargedSat = holder !== undefined && holder === book.split ? holder.feeSat : 0n;
     const maxFeeSat = splitBudget === undefined ? budgetSat : minOf(budgetSat, chargedSat + splitBudget.leftSat());
     const minFeeSat = (weight: number): Sat =>
       holder === undefined ? 0n : replacementFee({ ...holder, weight: holder.transaction.weight() }, weight);

@@ -50,7 +50,7 @@ function planning() {
   const supply = {
     provide: vi.fn(),
     hasSpareUtxo: true,
-    mustWait: vi.fn(() => false),
+    awaited: vi.fn((): string | undefined => undefined),
     reclaimUtxo: vi.fn(() => true),
     unaffordableAnchors: vi.fn(),
   };
@@ -373,7 +373,7 @@ describe('a claim', () => {
 
   it('that can wait leaves the wallet to urgent ones, unless our balance pays for it', () => {
     const { plan, supply } = planning();
-    supply.mustWait.mockReturnValue(true);
+    supply.awaited.mockReturnValue('urgent_claims');
     expect(plan([], 100, [commitmentOf(1), commitmentOf(2, { balance: claimOf(3).claim })])).toEqual(['2+3 at 1000']);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import { feerateOf } from '../../../../src/bitcoin/sweep/fee-policy.ts';
+import { feeOf, feerateOf } from '../../../../src/bitcoin/sweep/fee-policy.ts';
 import { anchorJob, claimJob, costSat } from '../../../../src/bitcoin/sweep/job.ts';
 import { awaitsChange, checkKeptFunds, wouldTieUpReserve } from '../../../../src/bitcoin/sweep/spending-rules.ts';
 import type { ChannelClaim, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
@@ -44,7 +44,12 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     ownChange: () =>
       all.filter(({ id }) => !sweeps.some(({ transaction }) => transaction.ins.some(({ hash }) => hash[0] === id))),
     balance: () => ({ confirmedSat }),
-    reserve: { enforcement: vi.fn(), maxInputs: vi.fn(), utxos: () => [{ amountSat: confirmedSat }] },
+    reserve: {
+      enforcement: vi.fn(),
+      maxInputs: vi.fn(),
+      availableSat: () => confirmedSat,
+      utxos: () => [{ amountSat: confirmedSat }],
+    },
     isBuiltOn: vi.fn(() => false),
     buildSplit: vi.fn(
       ({
@@ -59,7 +64,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     ),
   };
   const { logger, lines } = notedLog();
-  const supply = new UtxoSupply(fake({ book, wallet, logger }));
+  const supply = new UtxoSupply(fake({ book, wallet, logger, rejectionOf: () => undefined }));
   const bumpSweep = vi.fn(() => true);
   function provide(short: ChannelClaim[], others: ChannelClaim[] = [], height = 100) {
     supply.provide(
@@ -266,6 +271,24 @@ describe('a split that waits', () => {
     expect([103, 106].map(rateAt)).toEqual([1_000 + Math.floor((maxPerKw - 1_000) / 8), maxPerKw]);
   });
 
+  it("leaves enough for the waiting claims at its own feerate, and its ramp also for other channels' HTLCs", () => {
+    const split = sweepOf([], [11], { feeratePerKw: 2_000 });
+    const costAt = (feeratePerKw: number, numClaims: number): bigint =>
+      feeOf(split.transaction.weight(), feeratePerKw) +
+      BigInt(numClaims) * costSat(claimJob([urgent(1)]), feeratePerKw);
+    function ratesWith(utxoSat: bigint, othersSat = 0n): number[] {
+      const { provide, wallet } = supplyOf({ 11: utxoSat }, [split]);
+      const shares = new Map([1, 2, 3].map((index) => [index, { neededSat: index === 3 ? othersSat : 9_000n }]));
+      wallet.reserve.enforcement.mockReturnValue({ shares });
+      return provide([urgent(1), urgent(2)], [], 106).map((each) => (each as Sweep).feeratePerKw);
+    }
+    const about = (feeratePerKw: number) => [expect.closeTo(feeratePerKw, -1)];
+    expect(ratesWith(costAt(5_000, 2))).toEqual(about(5_000));
+    expect(ratesWith(costAt(5_000, 2) + 20_000n, 20_000n)).toEqual(about(5_000));
+    expect(ratesWith(costAt(2_300, 1))).toEqual(about(2_300));
+    expect(ratesWith(costAt(1_900, 1))).toEqual([]);
+  });
+
   it('is left to the wallet once that builds on it', () => {
     const { provide, wallet } = supplyOf({ 11: 1_000_000n, 12: 50_000n }, [sweepOf([], [11])]);
     wallet.isBuiltOn.mockReturnValue(true);
@@ -294,7 +317,9 @@ it.each([
   ['does not if it pays for itself', claimOf(1), [urgent(2)], 0n, false],
   ['unlike one with a deadline', urgent(1, 9_000n, 99), [urgent(2)], 0n, false],
 ])('a job without a deadline %s', (_name, claim, others, confirmedSat, waits) => {
-  expect(supplyOf({}, [], confirmedSat).supply.mustWait(claimJob([claim]), roundWith(others))).toBe(waits);
+  expect(supplyOf({}, [], confirmedSat).supply.awaited(claimJob([claim]), roundWith(others))).toBe(
+    waits ? 'urgent_claims' : undefined,
+  );
 });
 
 // All HTLCs need 9,000 sat, and those of the job's channel 2,000 of them.
@@ -359,11 +384,11 @@ describe('a fee must leave in the wallet', () => {
 });
 
 it.each([
-  ['waits if its UTXOs would mostly pay for themselves', 3, [543n], 2n * COST_SAT, true],
-  ['does not in its last two blocks', 2, [543n], 2n * COST_SAT, false],
-  ['does not if the change is small', 3, [543n], 2n * COST_SAT - 1n, false],
-  ['does not if the larger UTXOs suffice', 3, [COST_SAT, 543n], 2n * COST_SAT, false],
-  ['does not without small UTXOs', 3, [544n], 2n * COST_SAT, false],
+  ['waits if its UTXOs would mostly pay for themselves', 7, [543n], 2n * COST_SAT, true],
+  ['does not in its last six blocks', 6, [543n], 2n * COST_SAT, false],
+  ['does not if the change is small', 7, [543n], 2n * COST_SAT - 1n, false],
+  ['does not if the larger UTXOs suffice', 7, [COST_SAT, 543n], 2n * COST_SAT, false],
+  ['does not without small UTXOs', 7, [544n], 2n * COST_SAT, false],
 ])('a claim beside unconfirmed change %s', (_name, blocks, utxosSat, changeSat, waits) => {
   const reserve = { utxos: () => utxosSat.map((amountSat) => ({ amountSat })) };
   const wallet = { reserve, ownChange: () => [{ amountSat: changeSat }] };
@@ -373,7 +398,8 @@ it.each([
 it.each([
   ['waits if the other UTXOs do not back the HTLCs', {}, 29_999n, true],
   ['does not if they do', {}, 30_000n, false],
-  ['does not with a deadline', { deadline: leaving(100) }, 0n, false],
+  ['waits while its deadline is far away', { deadline: leaving(19) }, 0n, true],
+  ['does not once it is urgent', { deadline: leaving(18) }, 0n, false],
   ['does not if it is cheap to replace', { commitment: weighing(3_000, 1) }, 0n, false],
 ])('the CPFP transaction of a padded commitment %s', (_name, members, secondSat, waits) => {
   const bump = commitmentOf(1, { commitment: weighing(20_000, 1), ...members });
