@@ -18,6 +18,9 @@ export const URGENT_BLOCKS = 18;
 /** The minimum number of blocks over which a fee ramps up, unless it would then end after a final deadline. */
 export const MIN_RAMP_BLOCKS = 4;
 
+/** An RBF attempt must raise the feerate by this much (BIP 125, rule 4), which includes a margin for rounding. */
+const MIN_STEP_PER_KW = 1.25 * INCREMENTAL_FEERATE_PER_KW;
+
 /**
  * The confirmation targets, in blocks, for which we request estimates. Transactions without a deadline use the longest
  * target.
@@ -91,7 +94,8 @@ export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' |
  *
  * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate ramps up towards
  * `maxForUrgency`. The ramp never starts before the first broadcast. It follows a cubic curve, so most of the budget is
- * spent only at the very end. With `isFinal`, a late first broadcast makes the ramp steeper.
+ * spent only at the very end. With `isFinal`, a late first broadcast makes the ramp steeper. A bid so close
+ * to the limit that no RBF attempt could follow goes to the limit at once.
  *
  * The result never exceeds `max` or `MAX_FEERATE_PER_KW`, even if the estimate is higher.
  */
@@ -107,7 +111,8 @@ export function wantedFeerate(
   const start = Math.max(timing.sinceHeight, end - URGENT_BLOCKS);
   const span = timing.isFinal === true && start < end ? end - start : Math.max(end - start, MIN_RAMP_BLOCKS);
   const gone = Math.min(Math.max(timing.height - start, 0), span);
-  return estimate + Number((BigInt(limit - estimate) * BigInt(gone) ** 3n) / BigInt(span) ** 3n);
+  const ramped = estimate + Number((BigInt(limit - estimate) * BigInt(gone) ** 3n) / BigInt(span) ** 3n);
+  return limit - ramped < MIN_STEP_PER_KW ? limit : ramped;
 }
 
 /**

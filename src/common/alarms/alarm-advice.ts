@@ -33,7 +33,7 @@ export const alarmAdvice = {
   /** A channel cannot carry payments, because its splice is still unsigned or was reorged out. */
   splice_stalled:
     'keep the node running, and ask the operator of the peer to reconnect: signing then resumes automatically; the UTXOs of a splice-in are released after 30 minutes, but the splice can complete only while they are unspent; after a reorg, wait for the splice to confirm again; if the channel stays unusable, force close it with `runnel close <channel> --force`',
-  /** Our sweep of an output has missed its deadline, so the peer can now spend that output too. */
+  /** Our sweep of an output has missed its deadline, so the peer can now spend that output too. Or a commitment has missed its own, earlier deadline. */
   deadline_missed:
     'keep the node running and connected to its chain backend: the node keeps rebroadcasting; `runnel pending` shows whether the peer has spent the output',
   /** A peer has broadcast a revoked commitment. */

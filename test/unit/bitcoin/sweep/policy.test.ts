@@ -74,6 +74,16 @@ describe('the fee policy', () => {
     for (const slow of [ramp(997, false), ramp(999, true)]) expect(slow).toEqual([500, 2_054, 12_937]);
   });
 
+  it('offers the whole budget at once if no RBF attempt could follow a lower bid, but only with a deadline', () => {
+    const first = (max: number, deadline?: number) =>
+      wantedFeerate(
+        { 2: 500, 6: 500, 12: 500, 36: 500, 144: 500 },
+        { height: 900, sinceHeight: 900, deadline },
+        both(max),
+      );
+    expect([first(810, 1_000), first(820, 1_000), first(810)]).toEqual([810, 500, 500]);
+  });
+
   it('never exceeds the budget or the maximum, and never falls while time passes', () => {
     fc.assert(
       fc.property(
