@@ -214,7 +214,7 @@ export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
 }
 
 /** Returns the weight of a planned sweep, assuming that at most one wallet UTXO is needed for the fee. */
-function jobWeight({ claims, isFunded, parent }: Job): number {
+export function jobWeight({ claims, isFunded, parent }: Job): number {
   const all = claims.map(({ claim }) => claim);
   const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
   return claimTransactionWeight(all, scripts) + (isFunded && parent?.balance === undefined ? FEE_INPUT_WEIGHT : 0);

@@ -2,14 +2,15 @@
  * Preserves the wallet's UTXOs for claims with deadlines. These rules apply to every sweep that pays its fee from the
  * wallet.
  */
-import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import { maxOf, minOf, sumOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
+import { CHANGE_DUST_SAT } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Spending } from '../wallet/reserve-rule.ts';
 import type { HeldSat } from './enforcement.ts';
-import { blocksLeft, estimateFor, feeOf, minFeerate, URGENT_BLOCKS } from './fee-policy.ts';
+import { blocksLeft, estimateFor, feeOf, feerateOf, minFeerate, URGENT_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
-import { costSat, FEE_INPUT_WEIGHT, followingSat, paysForObstacle, paysItself, type Job } from './job.ts';
+import { costSat, FEE_INPUT_WEIGHT, followingSat, jobWeight, paysForObstacle, paysItself, type Job } from './job.ts';
 import { keptFunds, type KeptFunds } from './kept-funds.ts';
 import { jobOf, type Round } from './round.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
@@ -136,7 +137,28 @@ export function wouldTieUpReserve({ reserve }: SweepWallet, job: Job, { estimate
   const feeratePerKw = minFeerate(estimates);
   if (job.parent === undefined || isUrgent(job.deadline, height)) return false;
   if (costSat(job, feeratePerKw) <= feeOf(COSTLY_WEIGHT, feeratePerKw)) return false;
-  return reserve.worthSat(reserve.utxos().slice(1)) < reserve.htlcNeedSat(job.claims[0]?.channelIndex);
+  const channelIndex = job.claims[0]?.channelIndex;
+  if (reserve.worthSat(reserve.utxos().slice(1)) >= reserve.htlcNeedSat(channelIndex)) return false;
+  if (job.deadline === undefined) return true;
+  // Fees may rise during the wait, so a commitment risks its own HTLCs only for larger ones.
+  const stakeMsat = toMsat(job.parent.valueAtStakeSat);
+  const shares = [...(reserve.enforcement()?.shares ?? [])];
+  return shares.some(([index, share]) => index !== channelIndex && share.stakeMsat > stakeMsat);
+}
+
+/**
+ * Limits the first bid of a claim to what its part of the free UTXOs can pay, but not below the estimate. Its fee may have
+ * ramped up while it waited for a split, and it would then take the UTXOs of the `numClaims` - 1 claims behind it.
+ */
+export function fairFeerate({ reserve }: SweepWallet, job: Job, numClaims: number, round: Round): number {
+  const utxos = reserve.utxos();
+  const own = utxos.slice(0, Math.max(Math.floor(utxos.length / numClaims), 1));
+  const weight = jobWeight(job) + Math.max(own.length - 1, 0) * FEE_INPUT_WEIGHT;
+  const fairPerKw = feerateOf(sumOf(own.map(({ amountSat }) => amountSat)) - CHANGE_DUST_SAT, weight);
+  return Math.max(
+    fairPerKw,
+    estimateFor(round.estimates, blocksLeft({ deadline: job.deadline, height: round.height })),
+  );
 }
 
 /**

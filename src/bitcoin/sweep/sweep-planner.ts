@@ -178,7 +178,11 @@ export class SweepPlanner {
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
     const jobs = [...anchors, ...groupClaims(others, this.#batchContext(round)).map(claimJob)];
-    for (const job of jobs.sort((a, b) => byPriority(a, b, round))) yield this.#start(job, round);
+    const sharing = new Set(jobs.filter((job) => job.isFunded && job.parent === undefined && hasPriority(job, round)));
+    for (const job of jobs.sort((a, b) => byPriority(a, b, round))) {
+      const isShared = sharing.delete(job) && sharing.size > 0;
+      yield this.#start(job, round, isShared ? supply?.fairFeerate(job, sharing.size + 1, round) : undefined);
+    }
     for (const sweep of last) yield this.#improve(sweep, round);
     supply?.provide([...this.#shortages.values()], round, (sweep, perKw, extraSat) =>
       this.#bumpSweep(sweep, perKw, extraSat, round),
@@ -324,9 +328,9 @@ export class SweepPlanner {
     return { height, apart: this.#apart, maxBatchSizes: this.#maxBatchSizes, feeratePerKw: minFeerate(estimates) };
   }
 
-  #start(job: Job, round: Round): void {
+  #start(job: Job, round: Round, maxPerKw = Infinity): void {
     const { parent } = job;
-    const wanted = this.#wanted(job, round);
+    const wanted = Math.min(this.#wanted(job, round), maxPerKw);
     this.#watchBudget(job, round);
     if (parent !== undefined) {
       const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';

@@ -23,6 +23,7 @@ import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
 import {
   awaitsChange,
   COSTLY_WEIGHT,
+  fairFeerate,
   LAST_BLOCKS,
   mustWait,
   spareBlocksOf,
@@ -103,7 +104,9 @@ function rampedFeerate(split: Sweep, job: Job, budgetSat: Sat, { height, estimat
 function affordableFeerate(feeratePerKw: number, split: Sweep, jobs: readonly Job[], fundsSat: Sat): number {
   const jobsSat = sumOf(jobs.map((job) => costSat(job, feeratePerKw) + followingSat(job, feeratePerKw)));
   const totalSat = feeOf(split.transaction.weight(), feeratePerKw) + jobsSat;
-  return totalSat <= fundsSat ? feeratePerKw : Number((BigInt(feeratePerKw) * fundsSat) / totalSat);
+  if (totalSat <= fundsSat || feeratePerKw <= 0) return feeratePerKw;
+  // The cost is not quite proportional to the feerate, since `followingSat` has a cap.
+  return affordableFeerate(Number((BigInt(feeratePerKw) * fundsSat) / totalSat), split, jobs, fundsSat);
 }
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
@@ -224,6 +227,10 @@ export class UtxoSupply {
     if (!job.isFunded || this.#heldSat(this.#sweepOf(job)) > 0n) return undefined;
     if (wouldTieUpReserve(wallet, job, round)) return 'second_utxo';
     return awaitsChange(wallet, job, round) ? 'change' : undefined;
+  }
+
+  fairFeerate(job: Job, numClaims: number, round: Round): number {
+    return fairFeerate(this.#options.wallet, job, numClaims, round);
   }
 
   unaffordableAnchors(round: Round): Set<string> {

@@ -115,9 +115,12 @@ export class DualFundingWatch {
   #reportWithheld(channel: LiveChannel, height: number): void {
     const [attempt, waited] = [withheldAttempt(channel), height - channel.data.openedAtHeight];
     if (attempt === undefined || waited < PATIENCE_BLOCKS) return;
+    const isReclaiming = utxosIn(attempt).some((utxo) => this.#waitingReclaim(utxo) !== undefined);
     this.#options.alarms.raise('unconfirmed', alarmKeyOf(channel), {
       message: `channel ${nameOf(channel)}: the funding transaction ${displayTxid(attempt.funding.txid)} has been unconfirmed for ${waited} blocks, and the peer has not sent its signatures`,
-      advice: `run \`runnel close ${nameOf(channel)} --force\` to take your UTXOs back, or wait: the node does so itself ${STALLED_BLOCKS} blocks after the opening, if the peer has contributed`,
+      advice: isReclaiming
+        ? 'wait: the node is taking your UTXOs back'
+        : `run \`runnel close ${nameOf(channel)} --force\` to take your UTXOs back, or wait: the node does so itself ${STALLED_BLOCKS} blocks after the opening, if the peer has contributed`,
       channelIndex: channel.index,
     });
   }

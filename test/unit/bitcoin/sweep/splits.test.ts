@@ -398,8 +398,14 @@ it.each([
 it.each([
   ['waits if the other UTXOs do not back the HTLCs', {}, 29_999n, true],
   ['does not if they do', {}, 30_000n, false],
-  ['waits while its deadline is far away', { deadline: leaving(19) }, 0n, true],
-  ['does not once it is urgent', { deadline: leaving(18) }, 0n, false],
+  [
+    'waits for a larger HTLC while its deadline is far away',
+    { deadline: leaving(19), valueAtStakeSat: 49_999n },
+    0n,
+    true,
+  ],
+  ['does not for one as large as its own', { deadline: leaving(19), valueAtStakeSat: 50_000n }, 0n, false],
+  ['does not once it is urgent', { deadline: leaving(18), valueAtStakeSat: 1_000n }, 0n, false],
   ['does not if it is cheap to replace', { commitment: weighing(3_000, 1) }, 0n, false],
 ])('the CPFP transaction of a padded commitment %s', (_name, members, secondSat, waits) => {
   const bump = commitmentOf(1, { commitment: weighing(20_000, 1), ...members });
@@ -408,6 +414,7 @@ it.each([
     utxos: () => [{ amountSat: 900_000n }, { amountSat: secondSat }],
     worthSat: ([second]: { amountSat: bigint }[]) => second!.amountSat,
     htlcNeedSat: () => 30_000n,
+    enforcement: () => ({ shares: new Map([[2, { stakeMsat: 50_000_000n }]]) }),
   };
   expect(wouldTieUpReserve(fake({ reserve }), anchorJob([...round.claims.values()][0]!, bump, round), round)).toBe(
     waits,
