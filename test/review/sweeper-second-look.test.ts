@@ -249,7 +249,7 @@ describe('the alarm for withheld signatures', { timeout: 600_000 }, () => {
   it('ends when the operator follows its advice', async () => {
     const { mesh, opener, accepter, raised } = await withheld();
     opener.crash();
-    const [, channel] = /runnel close (\w+) --force/.exec(raised()[0]!.advice)!;
+    const [, channel] = /runnel close (\w+) --force/.exec(raised()[0]!.advice!)!;
     await mesh.outcome(apiOfNode(accepter.node).close({ channel, force: true } as never));
     await quiet(mesh);
     await mineAbove(mesh);

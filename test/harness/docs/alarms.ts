@@ -88,7 +88,8 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   },
   deadline_missed: {
     topic: 'Fees and transactions',
-    meaning: 'This node has not yet claimed an output of a closed channel, and the peer can now spend it too.',
+    meaning:
+      'This node has not yet claimed an output of a closed channel, and the peer can now spend it too. Or a commitment is still unconfirmed at its own, earlier deadline.',
     see: budgets,
   },
   money_lost: {
