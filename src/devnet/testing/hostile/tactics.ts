@@ -47,6 +47,8 @@ export class Tactics {
   cooperativeClose: Mined | undefined;
   /** Before the block of each of these heights, the mempool kept the victim's transactions out in a way that this row names. */
   readonly obstacles = new Map<number, Row>();
+  /** Before the block of each of these heights, the mempool had a commitment with so many HTLC outputs. */
+  readonly waitingOutputs = new Map<number, number>();
   /** To replace what the neighbour had in the mempool on the funding has cost so much at most. */
   rivalsFeeSat = 0n;
   readonly #world: World;
@@ -178,6 +180,9 @@ export class Tactics {
   beforeBlock(): void {
     const { blocks } = this.#world;
     this.noteRivals();
+    const txid = blocks.waiting(this.splices.funding)?.transaction.txid;
+    const waiting = txid === undefined ? undefined : this.#commitmentOf(txid);
+    if (waiting !== undefined) this.waitingOutputs.set(blocks.height + 1, waiting.built.htlcs.length);
     const obstacle = this.#obstacle();
     if (obstacle !== undefined) this.obstacles.set(blocks.height + 1, obstacle);
     if (this.closing?.isRevoked === true) this.#cheat(this.closing);

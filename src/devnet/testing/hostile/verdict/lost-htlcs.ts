@@ -25,6 +25,8 @@ export interface BlockFacts {
   /** The weight of the node's own funding transactions in the HTLC's channels that were still unconfirmed. */
   readonly fundingWeight: number;
   readonly obstacle: Row | undefined;
+  /** The HTLC outputs of each channel's commitment in the mempool. A revoked one may have more than the channel still has. */
+  readonly waitingOutputs?: readonly number[];
 }
 
 export interface HtlcFacts {
@@ -58,16 +60,26 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
   // A node forwards only if it could at least pay for an unpadded commitment.
   const unpaddedSat = feeSat(bounds.commitmentWeight(0) + bounds.HTLC_CLAIM_WEIGHT, reservePerKw);
   const mayAccept = channels.length === 1 || sumOf(utxosSat) >= minOf(unpaddedSat, amountSat);
-  const reasonOf = ({ askedPerKw, obstacle, fundingWeight, ...wallet }: BlockFacts): Row | undefined => {
+  const reasonOf = ({
+    askedPerKw,
+    obstacle,
+    fundingWeight,
+    waitingOutputs = [],
+    ...wallet
+  }: BlockFacts): Row | undefined => {
+    const loads = channels.map((each, index) => ({
+      ...each,
+      numOutputs: Math.max(each.numOutputs, waitingOutputs[index] ?? 0),
+    }));
     const smallSat = bounds.smallHtlcSat(formats, askedPerKw);
     if (amountSat < smallSat) return 'over budget';
     if (obstacle !== undefined) return obstacle;
     if (fundingWeight > 0 && feeSat(fundingWeight + bounds.CHILD_WEIGHT, askedPerKw) > amountSat / 2n)
       return 'own funding';
     const paddingWeight = ({ numOutputs }: Load): number => (numOutputs - 1) * bounds.HTLC_OUTPUT_WEIGHT;
-    if (channels.some((each) => feeSat(paddingWeight(each), askedPerKw) > maxOf(each.stakeSat, bounds.UNBACKED_SAT)))
+    if (loads.some((each) => feeSat(paddingWeight(each), askedPerKw) > maxOf(each.stakeSat, bounds.UNBACKED_SAT)))
       return 'padding';
-    const costsSat = channels.map(({ numOutputs, numClaims, format }) => {
+    const costsSat = loads.map(({ numOutputs, numClaims, format }) => {
       const childWeight = bounds.CHILD_WEIGHT + (format === 'zero_fee' ? bounds.pinWeight(numOutputs) : 0);
       const claimsWeight = numClaims * bounds.HTLC_CLAIM_WEIGHT;
       return feeSat(bounds.commitmentWeight(numOutputs) + childWeight + claimsWeight, askedPerKw);
@@ -120,6 +132,8 @@ export function lostHtlc(
       .coinsAt(height)
       .flatMap((coin) => (owner.hadCommitted(coin, height) === isCommitted ? coin.amountSat : []));
   const isMisled = evidence.deeds.isTowerGarbled && indexes.some((index) => owner.stale.has(index));
+  const tacticsOf = ({ remoteNodeId }: ChannelData): Evidence['tactics'][number] | undefined =>
+    tactics.find(({ peer }) => peer.nodeId === hexOf(remoteNodeId));
   const blockOf = (height: number): BlockFacts => {
     const isUnconfirmed = (data: ChannelData): boolean => (holdings.fundingOf(data)?.height ?? Infinity) >= height;
     const unfunded = channels.filter(({ data }) => data.isZeroConf && isUnconfirmed(data));
@@ -127,7 +141,7 @@ export function lostHtlc(
       if (unfunded.some((each) => each.data === data) && !data.isOpener) return 'unconfirmed funding';
       if (deepestReorg >= bounds.MIN_DEPTH && !data.isOpener && isUnconfirmed(data)) return 'deep reorg';
       if (owner.unverified.has(data.channelIndex)) return 'in doubt';
-      return tactics.find(({ peer }) => peer.nodeId === hexOf(data.remoteNodeId))?.obstacles.get(height);
+      return tacticsOf(data)?.obstacles.get(height);
     });
     return {
       askedPerKw: weather.at(height).askedPerKw,
@@ -135,6 +149,7 @@ export function lostHtlc(
       committedSat: amounts(height - 1, true),
       fundingWeight: unfunded.reduce((sum, { data }) => sum + (holdings.fundingOf(data)?.weight ?? 0), 0),
       obstacle: isMisled ? 'faulty tower' : obstacles.find(Boolean),
+      waitingOutputs: channels.map(({ data }) => tacticsOf(data)?.waitingOutputs.get(height) ?? 0),
     };
   };
   const rest = all.filter((each) => !channels.includes(each));
