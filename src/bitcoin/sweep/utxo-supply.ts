@@ -162,13 +162,17 @@ export class UtxoSupply {
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
-      const spared = this.#spared(first.job, urgent.length, round, (sweep) => bumpSweep(sweep, estimate, budgetSat));
+      const hurry = (holder: Sweep | undefined): boolean =>
+        holder !== undefined && this.#changeFunds(holder, first.job, round) && bumpSweep(holder, estimate, budgetSat);
+      const spared = this.#spared(first.job, urgent.length, round, hurry);
       // The split transaction gets one output for each sweep that lacks a UTXO, plus two extra outputs. If the split
       // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
       // sweep.
       const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length, wallet.reserve));
-      for (const source of this.#sources(first, wantedPieces, round))
-        if (!spared.has(source.holder) && this.#split(source, estimate, budgetSat, height)) return;
+      const sources = this.#sources(first, wantedPieces, round).filter(({ holder }) => !spared.has(holder));
+      for (const source of sources) if (this.#split(source, estimate, budgetSat, height)) return;
+      // A split must outbid a sweep's whole fee, which can exceed the budget. A fee bump costs only the difference.
+      if (spared.size === 0) for (const { holder } of sources) if (hurry(holder)) return;
       return;
     }
     if (split.madeHeight < height) this.#bumpSplit(split, urgent, budgetSat, round);
@@ -251,16 +255,19 @@ export class UtxoSupply {
    * `numJobs` sweeps that are waiting for a UTXO. Returns an empty set if time is too short or no change output is
    * large enough.
    */
-  #spared(job: Job, numJobs: number, round: Round, bump: (sweep: Sweep) => boolean): ReadonlySet<Sweep | undefined> {
+  #spared(job: Job, numJobs: number, round: Round, hurry: (sweep: Sweep) => boolean): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
     const costly = (): Sweep[] =>
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
-    const changeSat = (holder: Sweep): Sat =>
-      this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocksOf(job) + numJobs;
-    const serves = (holder: Sweep): boolean =>
-      holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && bump(holder);
-    return new Set(hasTime && costly().some(serves) ? costly() : []);
+    return new Set(hasTime && costly().some(hurry) ? costly() : []);
+  }
+
+  /** Returns true if the change of another sweep could fund `job`, when both pay the next-block feerate. */
+  #changeFunds(holder: Sweep, job: Job, round: Round): boolean {
+    const estimate = estimateFor(round.estimates, 1);
+    const feeSat = maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
+    return holder !== this.#sweepOf(job) && this.#heldSat(holder) - feeSat >= costSat(job, estimate);
   }
 
   #sweepOf({ claims: [first] }: Job): Sweep | undefined {

@@ -121,6 +121,18 @@ describe('a transaction whose fee is too large to pay twice', () => {
     bumpSweep.mockReturnValue(false);
     expect(provide(due(10, 1), holder)).toMatchObject([{ id: 11 }]);
   });
+
+  it.each([
+    ['a smaller fee', [4_000n], 10],
+    ['too few blocks to wait', [4_001n], 3],
+    ['a second sweep of a smaller fee', [4_001n, 4_000n], 10],
+  ])('pays once for the next block if no split fits the budget, with %s', (_name, feesSat, blocks) => {
+    const sweeps = feesSat.map((feeSat, index) => sweepOf([8 + index], [11 + index], { feeSat }));
+    const { provide, wallet, bumpSweep } = supplyOf({ 11: 1_000_000n, ...(sweeps[1] && { 12: 900_000n }) }, sweeps);
+    wallet.buildSplit.mockReturnValue(fake({ feeSat: 25_001n }));
+    expect(provide(due(blocks, 1), due(30, 8, 9))).toEqual([]);
+    expect(bumpSweep.mock.calls).toEqual([[sweeps[0], 1_000, 25_000n]]);
+  });
 });
 
 describe('a split of unconfirmed change', () => {
