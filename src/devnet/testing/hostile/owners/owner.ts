@@ -88,6 +88,8 @@ export class Owner {
   readonly arrivals = new Map<string, Arrival>();
   /** The HTLCs that the node has offered, by their payment hashes. */
   readonly departures = new Map<string, Pick<Arrival, 'height' | 'shown'>>();
+  /** The received HTLCs that the node has fulfilled, by their payment hashes. */
+  readonly fulfillments = new Map<string, Pick<Arrival, 'height' | 'shown'>>();
   readonly loads = new Map<number, Load>();
   /** The node had first broadcast each transaction at this height. */
   readonly offeredAt = new Map<string, number>();
@@ -232,10 +234,12 @@ export class Owner {
     const before = [...this.#committed.values()].at(-1);
     if ([...committed].some((key) => before?.has(key) !== true)) this.spentAt.add(height);
     this.#committed.set(height, committed);
-    for (const { details, state } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
+    for (const { details, state, removal } of open.flatMap(({ htlcs }) => [...htlcs.rows()])) {
       const hash = hexOf(details.paymentHash);
       shown.hashes.add(hash);
       if (details.direction === 'offered' && !this.departures.has(hash)) this.departures.set(hash, { height, shown });
+      if (details.direction === 'received' && removal?.kind === 'fulfilled' && !this.fulfillments.has(hash))
+        this.fulfillments.set(hash, { height, shown });
       if (details.direction === 'received' && IS_COMMITTED.test(state) && !this.arrivals.has(hash))
         this.arrivals.set(hash, {
           height,

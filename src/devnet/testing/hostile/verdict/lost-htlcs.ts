@@ -166,7 +166,9 @@ export function lostHtlc(
       .flatMap((coin) => (arrival.committed.has(keyOf(coin)) ? [] : coin.amountSat)),
     blocks: Array.from({ length: bounds.LAST_BLOCKS }, (_, index) => blockOf(arrival.expiry - index)),
   });
-  return { amountSat, row, htlc: { hash, arrival, channels } };
+  // An HTLC may wait for room in the fee reserve. It is at risk only once the node has forwarded or fulfilled it.
+  const risked = (indexes.length > 1 ? owner.departures : owner.fulfillments).get(hash) ?? arrival;
+  return { amountSat, row, htlc: { hash, arrival: risked.height > arrival.height ? risked : arrival, channels } };
 }
 
 export interface LostHtlc {
