@@ -126,6 +126,7 @@ describe('a transaction whose fee is too large to pay twice', () => {
     ['a smaller fee', [4_000n], 10],
     ['too few blocks to wait', [4_001n], 3],
     ['a second sweep of a smaller fee', [4_001n, 4_000n], 10],
+    ['two sweeps of smaller fees', [4_000n, 4_000n], 10],
   ])('pays once for the next block if no split fits the budget, with %s', (_name, feesSat, blocks) => {
     const sweeps = feesSat.map((feeSat, index) => sweepOf([8 + index], [11 + index], { feeSat }));
     const { provide, wallet, bumpSweep } = supplyOf({ 11: 1_000_000n, ...(sweeps[1] && { 12: 900_000n }) }, sweeps);
