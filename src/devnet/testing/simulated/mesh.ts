@@ -72,7 +72,7 @@ const PATIENCE_MS = 30 * 60_000;
 const MAX_ROUNDS = 60;
 /** The HTLCs of a force close can expire over 2,016 blocks, and each then waits for the channel's delay. */
 const MAX_ROUNDS_OF_CLOSES = 2_500;
-/** A run that needs more timers than this goes in circles. */
+/** A mesh that needs more timers than this within `PATIENCE_MS` goes in circles. An idle light node needs 5 a second. */
 const MAX_TIMERS = 100_000;
 
 /** Runs whole nodes in one process on virtual time, over links in memory and one embedded chain. */
@@ -206,7 +206,9 @@ export class Mesh {
   // Time.
 
   async runFor(durationMs: number): Promise<void> {
-    await this.clock.run({ untilMs: this.clock.now() + durationMs, maxTimers: MAX_TIMERS });
+    const endMs = this.clock.now() + durationMs;
+    do await this.clock.run({ untilMs: Math.min(endMs, this.clock.now() + PATIENCE_MS), maxTimers: MAX_TIMERS });
+    while (this.clock.now() < endMs);
   }
 
   /** Lets time pass until something holds. */
