@@ -133,7 +133,7 @@ describe('the fee bump of a split', () => {
   const split = sweepOf([], [11], { feeratePerKw: 2_000 });
   const claim = htlcClaimOf(1, 100_000n, leaving(10), 1);
   const neededAt = (feeratePerKw: number, job: Job): bigint =>
-    feeOf(split.transaction.weight(), feeratePerKw) + costSat(job, feeratePerKw) + followingSat(job, feeratePerKw);
+    feeOf(440, feeratePerKw) + costSat(job, feeratePerKw) + followingSat(job, feeratePerKw);
 
   const make = vi.fn((_details: object, _replaced: unknown, build: () => object) => build());
 
@@ -147,7 +147,14 @@ describe('the fee bump of a split', () => {
       feeSat: feeratePerKw > maxPerKw ? 10_000_000n : 440n,
     }));
     const reserve = { availableSat: () => freeSat, enforcement: () => undefined };
-    const wallet = { utxoSat: () => utxoSat, isBuiltOn: () => false, buildSplit, reserve };
+    const wallet = {
+      utxoSat: () => utxoSat,
+      isBuiltOn: () => false,
+      buildSplit,
+      reserve,
+      ownChange: () => [],
+      waitingPackage: () => undefined,
+    };
     const book = { split, make };
     const supply = new UtxoSupply(
       fake({ book, wallet, logger: silentLog, rejectionOf: () => (kind ? { kind } : undefined) }),
@@ -200,7 +207,7 @@ it('small UTXOs do not stand for the single UTXO that another channel needs', ()
   const job = anchorJob({ channelIndex: 1, claim: bump.anchor! }, bump, roundWith([]));
   const kept = { share: undefined, backedSat: 1_000n, largerSat: 0n, allSat: 1_000n, singlesSat: [700n] };
   const afterSweepSat = vi.fn((_spending: unknown, _singles: unknown, perKw?: number) => (perKw ? 2_104n : 1_000n));
-  const reserve = { availableSat: () => 100_000n, afterSweepSat };
+  const reserve = { availableSat: () => 100_000n, afterSweepSat, utxos: () => [], worthSat: () => 0n };
   checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), 1_000n, kept);
   expect(afterSweepSat).toHaveBeenLastCalledWith(expect.anything(), [700n], 1_000);
 });

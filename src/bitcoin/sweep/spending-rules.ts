@@ -58,17 +58,19 @@ export function checkKeptFunds(
 ): void {
   const { othersSat, ownSat } = toLeave(job, spending.feeratePerKw, feeSat, kept);
   if (othersSat + ownSat === 0n) return;
-  const availableSat = reserve.availableSat();
+  // The channel's own claims follow at about this sweep's feerate. UTXOs can pay for them even if they count for nothing
+  // at the fee reserve's feerate, which is far higher after a spike.
+  const mayUseSmallUtxos = job.deadline !== undefined;
+  const usableSat = mayUseSmallUtxos ? reserve.worthSat(reserve.utxos(), [], spending.feeratePerKw) : 0n;
+  const availableSat = maxOf(reserve.availableSat(), usableSat);
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
   // Check that the UTXOs left after the sweep are worth at least `keptSat`. Simply subtracting the fee from
   // `availableSat` would be too strict. `availableSat` excludes small UTXOs that are uneconomical at the fee reserve's
   // feerate, but the sweep may pay its fee with exactly those UTXOs.
   const leftSat = reserve.afterSweepSat(spending, kept.singlesSat);
   if (keptSat <= leftSat) return;
-  // The channel's own claims follow at about this sweep's feerate, at which those small UTXOs can still pay for them.
-  const mayUseSmallUtxos = job.deadline !== undefined && othersSat <= leftSat;
-  if (mayUseSmallUtxos && othersSat + ownSat <= reserve.afterSweepSat(spending, kept.singlesSat, spending.feeratePerKw))
-    return;
+  const sparesOthers = mayUseSmallUtxos && othersSat <= leftSat;
+  if (sparesOthers && keptSat <= reserve.afterSweepSat(spending, kept.singlesSat, spending.feeratePerKw)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }

@@ -17,7 +17,7 @@ import {
   wantedFeerate,
 } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
-import { costSat, followingSat, type Job } from './job.ts';
+import { costSat, followingSat, isDivisible, largerHalf, type Job } from './job.ts';
 import type { RejectionOf } from './refused-sweeps.ts';
 import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
 import {
@@ -72,6 +72,7 @@ const GROWTH = 1.25;
 const SIGNATURE_MARGIN_WEIGHT = 8;
 /** The weight of a UTXO split transaction in the smallest case: one input and one output. */
 const SPLIT_WEIGHT = 440;
+const PIECE_WEIGHT = 124;
 
 /**
  * Fee-bumps a sweep to `feeratePerKw`, unless it already pays that much. Returns true if the sweep can now confirm. The
@@ -101,13 +102,18 @@ function rampedFeerate(split: Sweep, job: Job, budgetSat: Sat, { height, estimat
 }
 
 /** Lowers a split's feerate until `fundsSat` pays for both the split and the waiting `jobs` at that feerate. */
-function affordableFeerate(feeratePerKw: number, split: Sweep, jobs: readonly Job[], fundsSat: Sat): number {
+function affordableFeerate(feeratePerKw: number, weight: number, jobs: readonly Job[], fundsSat: Sat): number {
   const jobsSat = sumOf(jobs.map((job) => costSat(job, feeratePerKw) + followingSat(job, feeratePerKw)));
-  const totalSat = feeOf(split.transaction.weight(), feeratePerKw) + jobsSat;
+  const totalSat = feeOf(weight, feeratePerKw) + jobsSat;
   if (totalSat <= fundsSat || feeratePerKw <= 0) return feeratePerKw;
   // The cost is not quite proportional to the feerate, since `followingSat` has a cap.
-  return affordableFeerate(Number((BigInt(feeratePerKw) * fundsSat) / totalSat), split, jobs, fundsSat);
+  return affordableFeerate(Number((BigInt(feeratePerKw) * fundsSat) / totalSat), weight, jobs, fundsSat);
 }
+
+const largestClaim = (job: Job): Job => (isDivisible(job) ? largestClaim(largerHalf(job)) : job);
+
+const estimateInTime = ({ deadline }: Job, { height, estimates }: Round): number =>
+  estimateFor(estimates, blocksLeft({ deadline, height }));
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
   const left = blocksLeft({ deadline, height }) ?? Infinity;
@@ -123,8 +129,7 @@ const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
 
 /**
  * Provides UTXOs for urgent sweeps when unconfirmed transactions have tied up all of the wallet's UTXOs. It creates a
- * split transaction, which divides one UTXO into several and pays the next-block feerate. The input of the split is one
- * of these:
+ * split transaction, which divides one UTXO into several. The input of the split is one of these:
  * - The wallet UTXO of a pending sweep. The split replaces that sweep by RBF.
  * - An unconfirmed change output of the wallet.
  *
@@ -170,7 +175,8 @@ export class UtxoSupply {
       // sweep.
       const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length, wallet.reserve));
       const sources = this.#sources(first, wantedPieces, round).filter(({ holder }) => !spared.has(holder));
-      for (const source of sources) if (this.#split(source, estimate, budgetSat, height)) return;
+      for (const source of sources)
+        if (this.#split(source, this.#estimate(source, first.job, round), budgetSat, height)) return;
       // A split must outbid a sweep's whole fee, which can exceed the budget. A fee bump costs only the difference.
       if (spared.size === 0) for (const { holder } of sources) if (hurry(holder)) return;
       return;
@@ -184,23 +190,50 @@ export class UtxoSupply {
    */
   #bumpSplit(split: Sweep, urgent: readonly Shortage[], budgetSat: Sat, round: Round): void {
     const { wallet, rejectionOf } = this.#options;
-    const { height, estimates } = round;
+    const { height } = round;
     const jobs = urgent.map(({ job }) => job);
     const [[utxo], [first]] = [walletInputsOf(split), jobs];
     if (utxo === undefined || first === undefined) return;
-    const fundsSat = wallet.utxoSat(utxo) + wallet.reserve.availableSat();
+    const source = { utxo, pieces: split.transaction.outs.length, holder: split };
     const waiting = new Set(jobs.map(({ claims }) => claims[0]?.channelIndex));
     const others = [...(wallet.reserve.enforcement()?.shares ?? [])].filter(([index]) => !waiting.has(index));
-    const spareSat = fundsSat - sumOf(others.map(([, { neededSat }]) => neededSat));
+    const keptSat = sumOf(others.map(([, { neededSat }]) => neededSat));
     // A rejection for another reason than the fee is no evidence that the fee is too low, so the ramp starts anew.
     const holder = rejectionOf(split.txid)?.kind === 'other' ? { ...split, firstHeight: height } : split;
     const grown = Math.min(Math.ceil(split.feeratePerKw * GROWTH), MAX_FEERATE_PER_KW);
-    const raised = Math.max(estimateFor(estimates, 1), affordableFeerate(grown, split, [first], fundsSat));
-    const ramped = affordableFeerate(rampedFeerate(holder, first, budgetSat, round), split, jobs, spareSat);
-    const source = { utxo, pieces: split.transaction.outs.length, holder: split };
+    const raised = Math.max(this.#estimate(source, first, round), this.#affordable(grown, source, [first]));
+    const ramped = this.#affordable(rampedFeerate(holder, first, budgetSat, round), source, jobs, keptSat);
     for (const feeratePerKw of ramped > raised ? [ramped, raised] : [raised])
       if (feeratePerKw > split.feeratePerKw && this.#split(source, feeratePerKw, budgetSat, height, holder.firstHeight))
         return;
+  }
+
+  /**
+   * Returns the next-block estimate, or less if the wallet could then not pay the same feerate for `job`. That estimate
+   * stays high for some blocks after a spike. The result is never below the estimate for the deadline of `job`.
+   */
+  #estimate(source: Source, job: Job, round: Round): number {
+    const affordable = this.#affordable(estimateFor(round.estimates, 1), source, [largestClaim(job)]);
+    return Math.max(affordable, estimateInTime(job, round));
+  }
+
+  /** A split also pays for its unconfirmed ancestors. `keptSat` must remain in the wallet after `jobs`. */
+  #affordable(feeratePerKw: number, source: Source, jobs: readonly Job[], keptSat = 0n): number {
+    const { wallet } = this.#options;
+    const ancestors = wallet.waitingPackage(source.utxo.txid);
+    const weight = SPLIT_WEIGHT + (source.pieces - 1) * PIECE_WEIGHT + (ancestors?.weight ?? 0);
+    const fundsSat = this.#freedSat(source) + wallet.reserve.availableSat() + (ancestors?.feeSat ?? 0n);
+    return affordableFeerate(feeratePerKw, weight, jobs, fundsSat - keptSat);
+  }
+
+  /**
+   * Returns the funds that a split makes available:
+   * - If the split replaces a sweep, all wallet UTXOs of that sweep become free.
+   * - If the UTXO is unconfirmed change, its transaction confirms along with the split, and so do all its change outputs.
+   */
+  #freedSat({ utxo, holder }: Source): Sat {
+    const change = this.#options.wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
+    return this.#heldSat(holder) + sumOf(change.map(({ amountSat }) => amountSat));
   }
 
   /**
@@ -211,10 +244,12 @@ export class UtxoSupply {
    * We drop `holder` and build a transaction that pays the UTXO back to the wallet. The new transaction evicts the
    * abandoned transaction from the mempool. Returns true if the new transaction was built.
    */
-  reclaimUtxo(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
+  reclaimUtxo(holder: Sweep, job: Job, round: Round): boolean {
+    const { height } = round;
     const [utxo] = walletInputsOf(holder);
     if (utxo === undefined || this.#options.book.split !== undefined || !isUrgent(job.deadline, height)) return false;
-    return this.#split({ utxo, pieces: 1, holder }, estimateFor(estimates, 1), job.urgencyBudgetSat / 2n, height);
+    const source = { utxo, pieces: 1, holder };
+    return this.#split(source, this.#estimate(source, job, round), job.urgencyBudgetSat / 2n, height);
   }
 
   /** True if the wallet has at least two free UTXOs that could each pay for a claim. */
@@ -290,22 +325,15 @@ export class UtxoSupply {
       const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), wantedPieces);
       return { utxo, pieces: Math.max(pieces, 1), holder };
     };
-    const { height, estimates } = round;
+    const { height } = round;
     // The purpose of splitting a UTXO is to fund the planned sweep `job`. Skip a UTXO that is too small for this,
     // because splitting it would only waste fees.
-    const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
+    const estimate = Math.min(feeratePerKw, estimateInTime(job, round));
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
-    const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
-    const helps = ({ utxo, holder }: Source): boolean => {
-      // Add up the funds that splitting this UTXO would make available:
-      // - If the split transaction replaces a sweep, all wallet UTXOs of that sweep become free.
-      // - If the UTXO is unconfirmed change, the transaction that created the UTXO confirms along with the split
-      //   transaction. Its other change outputs (`siblings`) then become usable too.
-      const siblings = wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
-      const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
-      return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
-    };
+    const splitSat = feeOf(SPLIT_WEIGHT, estimateInTime(job, round));
+    const helps = (source: Source): boolean =>
+      this.#freedSat(source) > maxOf(missingSat, 0n) + maxOf(splitSat, source.holder?.feeSat ?? 0n);
     const worstSat = (shares?.get(job.claims[0]?.channelIndex ?? -1)?.neededSat ?? 0n) / BigInt(FEERATE_MULTIPLE);
     const hasItsShare = this.#heldSat(own) >= maxOf(costSat(job, estimate), worstSat);
     const held = book.active().flatMap((holder) => {

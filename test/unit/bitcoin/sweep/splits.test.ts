@@ -51,6 +51,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
       utxos: () => [{ amountSat: confirmedSat }],
     },
     isBuiltOn: vi.fn(() => false),
+    waitingPackage: vi.fn(),
     buildSplit: vi.fn(
       ({
         utxo,
@@ -129,7 +130,8 @@ describe('a transaction whose fee is too large to pay twice', () => {
     ['two sweeps of smaller fees', [4_000n, 4_000n], 10],
   ])('pays once for the next block if no split fits the budget, with %s', (_name, feesSat, blocks) => {
     const sweeps = feesSat.map((feeSat, index) => sweepOf([8 + index], [11 + index], { feeSat }));
-    const { provide, wallet, bumpSweep } = supplyOf({ 11: 1_000_000n, ...(sweeps[1] && { 12: 900_000n }) }, sweeps);
+    const utxos = Object.fromEntries(sweeps.map((_, index) => [11 + index, index === 0 ? 1_000_000n : 900_000n]));
+    const { provide, wallet, bumpSweep } = supplyOf(utxos, sweeps);
     wallet.buildSplit.mockReturnValue(fake({ feeSat: 25_001n }));
     expect(provide(due(blocks, 1), due(30, 8, 9))).toEqual([]);
     expect(bumpSweep.mock.calls).toEqual([[sweeps[0], 1_000, 25_000n]]);
@@ -259,6 +261,59 @@ describe('a split replaces the sweep that holds a UTXO', () => {
   );
 });
 
+describe('a split after a spike, while only the next-block estimate is still high', () => {
+  /** Both the split and the claim can pay 3,000 sat/kw from this amount. */
+  const FUNDS_SAT = feeOf(440, 3_000) + costSat(claimJob([urgent(1)]), 3_000);
+  const about = (feeratePerKw: number) => [{ feeratePerKw: expect.closeTo(feeratePerKw, -1) }];
+
+  function splitsOf({ supply, made }: ReturnType<typeof supplyOf>, claims = [urgent(1)], height = 100) {
+    const round = roundWith(claims, [], height);
+    const shortage = { job: claimJob(claims), feeratePerKw: 1_000 };
+    supply.provide([shortage], { ...round, estimates: { ...round.estimates, 2: 20_000 } }, () => false);
+    return made;
+  }
+
+  it.each([
+    ['pays that estimate if the claim could pay it too', 1_000_000n, 20_000],
+    ['pays no more than the claim could pay after it', FUNDS_SAT, 3_000],
+  ])('%s', (_name, changeSat, feeratePerKw) => {
+    expect(splitsOf(supplyOf({ 11: changeSat }))).toMatchObject(about(feeratePerKw));
+  });
+
+  it('counts the fee for its unconfirmed ancestors', () => {
+    const supply = supplyOf({ 11: FUNDS_SAT + 1_000n });
+    supply.wallet.waitingPackage.mockReturnValue({ weight: 600, feeSat: 800n });
+    expect(splitsOf(supply)).toMatchObject(about(3_000));
+  });
+
+  it('counts the weight of its pieces', () => {
+    const supply = supplyOf({ 11: feeOf(564, 6_000) + costSat(claimJob([urgent(1)]), 6_000) });
+    expect(splitsOf(supply)).toMatchObject([{ pieces: 2, ...about(6_000)[0] }]);
+  });
+
+  it('counts only the largest claim of a batch', () => {
+    expect(splitsOf(supplyOf({ 11: FUNDS_SAT }), [urgent(1), urgent(2, 50_000n, 10, 1)])).toMatchObject(about(3_000));
+  });
+
+  it("pays at least the estimate for the claim's deadline", () => {
+    const supply = supplyOf({ 11: COST_SAT + 441n });
+    supply.wallet.waitingPackage.mockReturnValue({ weight: 600, feeSat: 0n });
+    expect(splitsOf(supply)).toMatchObject(about(1_000));
+  });
+
+  it('is fee-bumped by the same rule', () => {
+    expect(splitsOf(supplyOf({ 11: FUNDS_SAT }, [sweepOf([], [11])]), [urgent(1)], 101)).toMatchObject(about(3_000));
+  });
+
+  it('recovers a UTXO by the same rule', () => {
+    const { supply, made } = supplyOf({ 11: FUNDS_SAT }, [sweepOf([1], [11])]);
+    const round = roundWith([]);
+    const estimates = { ...round.estimates, 2: 20_000 };
+    supply.reclaimUtxo(sweepOf([1], [11]), claimJob([urgent(1)]), { ...round, estimates });
+    expect(made).toMatchObject(about(3_000));
+  });
+});
+
 describe('a split that waits', () => {
   it.each([
     [1_001, 100, []],
@@ -287,8 +342,7 @@ describe('a split that waits', () => {
   it("leaves enough for the waiting claims at its own feerate, and its ramp also for other channels' HTLCs", () => {
     const split = sweepOf([], [11], { feeratePerKw: 2_000 });
     const costAt = (feeratePerKw: number, numClaims: number): bigint =>
-      feeOf(split.transaction.weight(), feeratePerKw) +
-      BigInt(numClaims) * costSat(claimJob([urgent(1)]), feeratePerKw);
+      feeOf(440, feeratePerKw) + BigInt(numClaims) * costSat(claimJob([urgent(1)]), feeratePerKw);
     function ratesWith(utxoSat: bigint, othersSat = 0n): number[] {
       const { provide, wallet } = supplyOf({ 11: utxoSat }, [split]);
       const shares = new Map([1, 2, 3].map((index) => [index, { neededSat: index === 3 ? othersSat : 9_000n }]));
@@ -366,6 +420,8 @@ describe('a fee must leave in the wallet', () => {
     const check = (leftSat: bigint) => () => {
       const reserve = {
         availableSat: () => availableSat,
+        utxos: () => [],
+        worthSat: () => availableSat,
         afterSweepSat: () => leftSat,
       };
       const kept = { ...others, ...own, share: { ...share, ...own } };
@@ -385,6 +441,8 @@ describe('a fee must leave in the wallet', () => {
   ])('%s', (_name, deadline, leftSat, atOwnFeerateSat, isAllowed) => {
     const reserve = {
       availableSat: () => 100_000n,
+      utxos: () => [],
+      worthSat: () => 100_000n,
       afterSweepSat: (_spending: unknown, _singles: unknown, perKw?: number) =>
         perKw === 1_000 ? atOwnFeerateSat : leftSat,
     };
@@ -393,6 +451,24 @@ describe('a fee must leave in the wallet', () => {
     const check = () => checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), 1_000n, fake(kept));
     if (isAllowed) expect(check).not.toThrow();
     else expect(check).toThrow('deposit more');
+  });
+
+  it.each([
+    ['the fees of its own claims', 30_000n, 1_104n],
+    ['or half of the wallet', 2_000n, 1_000n],
+  ])('%s, if no UTXO counts at the feerate of the reserve', (_name, walletSat, keptSat) => {
+    const check = (leftSat: bigint) => () => {
+      const reserve = {
+        availableSat: () => 0n,
+        utxos: () => [],
+        worthSat: (_utxos: unknown, _singles: unknown, perKw?: number) => (perKw === 1_000 ? walletSat : 0n),
+        afterSweepSat: (_spending: unknown, _singles: unknown, perKw?: number) => (perKw === 1_000 ? leftSat : 0n),
+      };
+      const [job, kept] = [cpfp({ numHtlcTransactions: 1 }), { backedSat: 0n, share }];
+      checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), 1_000n, fake(kept));
+    };
+    expect(check(keptSat)).not.toThrow();
+    expect(check(keptSat - 1n)).toThrow('deposit more');
   });
 });
 
