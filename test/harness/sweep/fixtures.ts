@@ -85,6 +85,8 @@ export class SweepRig {
   feeratePerKw = 1_000;
   /** In place of an estimate for one target. */
   readonly estimates = new Map<number, number>();
+  /** The wallet values its UTXOs at this feerate. */
+  reserveFeeratePerKw = 0;
   isChainAway = false;
   /** Called before anything is offered to the chain. */
   onOffer: (transactions: readonly Transaction[]) => void = () => {};
@@ -163,6 +165,7 @@ export class SweepRig {
       network: 'regtest',
       gapLimit: 3,
       enforcement: this.#enforcement,
+      reserveFeeratePerKw: () => this.reserveFeeratePerKw,
     });
   }
 
