@@ -141,6 +141,18 @@ describe('a CPFP transaction that costs more than half of the wallet', () => {
     expect(await closes.lost(during(7, { six: 20_000 })), closes.history).not.toContain(600_000n);
   });
 
+  it('waits for lower fees while it is not urgent, if only one claim could follow', async () => {
+    const closes = new ForceCloses([10_000n], [{ htlcsSat, blocks: 24 }]);
+    expect(await closes.lost(() => ({})), closes.history).not.toContain(600_000n);
+    expect(new Set(closes.fees.slice(0, 6)).size, closes.history).toBe(1);
+  });
+
+  it('is not replaced at the same feerate while it waits', async () => {
+    const closes = new ForceCloses([10_000n], [{ htlcsSat, blocks: 18 }]);
+    expect(await closes.lost(during(16, { asked: 25_000 })), closes.history).not.toContain(600_000n);
+    expect(new Set(closes.fees.slice(0, 16)).size, closes.history).toBe(1);
+  });
+
   it('confirms at the feerate for which the wallet backs the HTLCs', async () => {
     const closes = new ForceCloses([30_000n], [{ htlcsSat, numTiny: 24, blocks: 18 }]);
     expect(closes.rig.wallet.reserve.enforcement()?.unbackedMsat).toBe(0n);

@@ -267,7 +267,7 @@ export const paddingSat = (format: ChannelFormat, weight: number, stakeSat: Sat,
     maxOf(stakeSat, MIN_PADDING_BUDGET_SAT),
   );
 
-const claimsWeight = (format: ChannelFormat, numClaims: number): number =>
+export const claimsWeight = (format: ChannelFormat, numClaims: number): number =>
   UTXO_AND_CHANGE_WEIGHT + numClaims * htlcTransactionWeight(format, 'received');
 
 type ChannelCost = ChannelOutputs &

@@ -1,10 +1,11 @@
+import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { claimTransactionWeight, pairedOutputs } from '../../../machines/onchain/claim-transaction.ts';
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
-import { forceCloseWeight, paddingBudgetSat, paddingSat } from './enforcement.ts';
+import { claimsWeight, forceCloseWeight, paddingBudgetSat, paddingSat } from './enforcement.ts';
 import {
   blocksLeft,
   budgetSat,
@@ -115,6 +116,12 @@ export function largerHalf({ claims }: Job): Job {
   return claimJob(claims.filter((each) => half.has(each)));
 }
 
+/** Returns a CPFP job that leaves the fee of only one HTLC transaction in the wallet. */
+export const forOneHtlc = (job: Job): Job => ({
+  ...job,
+  parent: job.parent && { ...job.parent, numHtlcTransactions: 1 },
+});
+
 /**
  * Raises a sweep job's fee budget to cover at least the minimum feerate. Otherwise we would never sweep an output near
  * the dust limit, and both the channel and the payment would stay unresolved (BOLT 5, "HTLC Output Handling").
@@ -135,6 +142,9 @@ function withMinBudget(job: Job): Job {
  */
 export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
   isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
+
+const formatOf = ({ commitment }: CommitmentBump): ChannelFormat =>
+  commitment.version === TRUC_VERSION ? 'zero_fee' : 'anchors';
 
 const minBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
   commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? MIN_ZERO_FEE_BUDGET_SAT : 0n;
@@ -176,7 +186,7 @@ function withSubsidy(job: Job, parent: CommitmentBump): Job {
 function withPadding(job: Job, parent: CommitmentBump, estimate: number, isGuess: boolean): Job {
   const { commitment, valueAtStakeSat, largestAtStakeSat = 0n } = parent;
   if (budgetSat(largestAtStakeSat, false) < feeOf(HTLC_TRANSACTION_WEIGHT, estimate)) return job;
-  const format = commitment.version === TRUC_VERSION ? 'zero_fee' : 'anchors';
+  const format = formatOf(parent);
   const unpaddedPerKw = feerateOf(job.urgencyBudgetSat, forceCloseWeight(format, 1, 0));
   const paddingPerKw = isGuess ? Math.max(estimate, unpaddedPerKw) : estimate;
   const terms = [format, commitment.weight(), valueAtStakeSat, paddingPerKw] as const;
@@ -224,8 +234,10 @@ export function jobWeight({ claims, isFunded, parent }: Job): number {
  * Returns the total fee of the HTLC transactions that we must broadcast after the commitment `parent` confirms. The
  * result is capped at the fee budget of those transactions.
  */
-export const followingSat = ({ parent, urgencyBudgetSat }: Job, feeratePerKw: number): Sat =>
-  minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), urgencyBudgetSat);
+export function followingSat({ parent, urgencyBudgetSat }: Job, feeratePerKw: number): Sat {
+  if (!parent?.numHtlcTransactions) return 0n;
+  return minOf(feeOf(claimsWeight(formatOf(parent), parent.numHtlcTransactions), feeratePerKw), urgencyBudgetSat);
+}
 
 /** Returns the approximate fee that the planned sweep must pay to reach `feeratePerKw`. */
 export const costSat = (job: Job, feeratePerKw: number): Sat =>

@@ -76,7 +76,7 @@ export function checkKeptFunds(
 }
 
 /** Returns what a sweep with this fee must leave for other channels, and for the later claims of its own channel. */
-function toLeave(job: Job, feeratePerKw: number, feeSat: Sat, kept: KeptFunds): { othersSat: Sat; ownSat: Sat } {
+export function toLeave(job: Job, feeratePerKw: number, feeSat: Sat, kept: KeptFunds): { othersSat: Sat; ownSat: Sat } {
   const { share, backedSat, largerSat, allSat } = kept;
   const canWait = job.deadline === undefined;
   const entitledSat = job.urgencyBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);

@@ -34,6 +34,7 @@ import {
   displacingFeerate,
   effectiveFeerate,
   highestBid,
+  forOneHtlc,
   isDivisible,
   isTooEarly,
   largerHalf,
@@ -379,10 +380,14 @@ export class SweepPlanner {
       // The wallet cannot pay the wanted feerate for the whole batch. First retry at the estimated feerate. If that is
       // unaffordable too, sweep only the more valuable half of the claims. Confirming some claims is better than
       // leaving all of them stuck in the mempool.
-      if (isDivisible(job) && (replaced?.feeratePerKw ?? 0) < estimate) {
+      const isBelowEstimate = (replaced?.feeratePerKw ?? 0) < estimate;
+      if (isBelowEstimate && isDivisible(job)) {
         outcome = this.#try(job, estimate, round, replaced);
         if (outcome === 'no_utxos') return this.#make(largerHalf(job), estimate, round, replaced);
       }
+      // For the same reason, an urgent CPFP transaction pays the estimate even if only one HTLC can be claimed after it.
+      if (isBelowEstimate && (job.parent?.numHtlcTransactions ?? 0) > 1 && isUrgent(job.deadline, round.height))
+        outcome = this.#try(forOneHtlc(job), estimate, round, replaced);
     }
     for (let over = (feeratePerKw - floor) >> 1; isShort(outcome) && over > 0; over >>= 1) {
       outcome = this.#try(job, floor + over, round, replaced);

@@ -18,6 +18,7 @@ import {
 } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import { costSat, followingSat, isDivisible, largerHalf, type Job } from './job.ts';
+import { keptFunds } from './kept-funds.ts';
 import type { RejectionOf } from './refused-sweeps.ts';
 import { byPriority, hasPriority, jobOfSweep, type Round } from './round.ts';
 import {
@@ -27,6 +28,7 @@ import {
   LAST_BLOCKS,
   mustWait,
   spareBlocksOf,
+  toLeave,
   unaffordableAnchors,
   wouldTieUpReserve,
 } from './spending-rules.ts';
@@ -209,21 +211,24 @@ export class UtxoSupply {
   }
 
   /**
-   * Returns the next-block estimate, or less if the wallet could then not pay the same feerate for `job`. That estimate
-   * stays high for some blocks after a spike. The result is never below the estimate for the deadline of `job`.
+   * Returns the next-block estimate if the wallet could then still pay the same feerate for `job`, and otherwise the
+   * estimate for the deadline of `job`. The next-block estimate stays high for some blocks after a spike, and a bid
+   * between the two would use up the wallet without confirming during a real spike.
    */
   #estimate(source: Source, job: Job, round: Round): number {
-    const affordable = this.#affordable(estimateFor(round.estimates, 1), source, [largestClaim(job)]);
-    return Math.max(affordable, estimateInTime(job, round));
+    const next = estimateFor(round.estimates, 1);
+    return this.#affordable(next, source, [largestClaim(job)]) < next ? estimateInTime(job, round) : next;
   }
 
   /** A split also pays for its unconfirmed ancestors. `keptSat` must remain in the wallet after `jobs`. */
   #affordable(feeratePerKw: number, source: Source, jobs: readonly Job[], keptSat = 0n): number {
     const { wallet } = this.#options;
     const ancestors = wallet.waitingPackage(source.utxo.txid);
-    const weight = SPLIT_WEIGHT + (source.pieces - 1) * PIECE_WEIGHT + (ancestors?.weight ?? 0);
-    const fundsSat = this.#freedSat(source) + wallet.reserve.availableSat() + (ancestors?.feeSat ?? 0n);
-    return affordableFeerate(feeratePerKw, weight, jobs, fundsSat - keptSat);
+    const weight = SPLIT_WEIGHT + (source.pieces - 1) * PIECE_WEIGHT;
+    const fundsSat = this.#freedSat(source) + wallet.reserve.availableSat() - keptSat;
+    // Ancestors with a higher feerate confirm without the split, so their surplus fee does not help it.
+    const alone = affordableFeerate(feeratePerKw, weight, jobs, fundsSat);
+    return ancestors ? affordableFeerate(alone, weight + ancestors.weight, jobs, fundsSat + ancestors.feeSat) : alone;
   }
 
   /**
@@ -332,8 +337,8 @@ export class UtxoSupply {
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateInTime(job, round));
-    const helps = (source: Source): boolean =>
-      this.#freedSat(source) > maxOf(missingSat, 0n) + maxOf(splitSat, source.holder?.feeSat ?? 0n);
+    const helps = (source: Source, keptSat = 0n): boolean =>
+      this.#freedSat(source) > maxOf(missingSat + keptSat, 0n) + maxOf(splitSat, source.holder?.feeSat ?? 0n);
     const worstSat = (shares?.get(job.claims[0]?.channelIndex ?? -1)?.neededSat ?? 0n) / BigInt(FEERATE_MULTIPLE);
     const hasItsShare = this.#heldSat(own) >= maxOf(costSat(job, estimate), worstSat);
     const held = book.active().flatMap((holder) => {
@@ -345,13 +350,23 @@ export class UtxoSupply {
       // `holder` by RBF, which wastes the entire fee of `holder`. We therefore forbid it if `holder` is urgent and
       // `job` already has enough UTXOs to pay the estimated feerate.
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
-      return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source)));
+      return sources.filter(
+        (source) => source.pieces > 1 || (mayTakeAll && helps(source, this.#keptSat(job, estimate, holder))),
+      );
     });
     const change = wallet
       .ownChange()
       .map((utxo) => sourceOf(utxo, undefined))
-      .filter(helps);
+      .filter((source) => helps(source));
     return [...change, ...held].sort((a, b) => Number(wallet.utxoSat(b.utxo) - wallet.utxoSat(a.utxo)));
+  }
+
+  /** Returns what `job` must leave for other channels once a split has replaced `holder`, whose channel may be one. */
+  #keptSat(job: Job, feeratePerKw: number, holder: Sweep): Sat {
+    const { book, wallet } = this.#options;
+    const enforcement = wallet.reserve.enforcement(book.heldSat());
+    const kept = keptFunds(enforcement, job.claims[0]?.channelIndex, book.heldSat(holder));
+    return toLeave(job, feeratePerKw, costSat(job, feeratePerKw), kept).othersSat;
   }
 
   /**

@@ -175,7 +175,7 @@ describe('a CPFP transaction', () => {
       [100_000n, 2_000n].map((valueAtStakeSat) =>
         followingSat(cpfp({ numHtlcTransactions: 2, valueAtStakeSat }), 1_000),
       ),
-    ).toEqual([2_204n, 1_000n]);
+    ).toEqual([1_808n, 1_000n]);
   });
 
   it('is the only transaction that may take our balance in a waiting commitment', () => {

@@ -36,6 +36,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     split: sweeps.find(({ claimed }) => claimed.length === 0),
     active: () => sweeps.filter(({ claimed }) => claimed.length > 0),
     takerOf: (key: string) => sweeps.find(({ claimed }) => claimed[0]?.key === key),
+    heldSat: () => new Map(),
     release: (): void => void (book.split = undefined),
     make: (_details: object, _replaced: unknown, build: () => object) => made[made.push(build()) - 1],
   };
@@ -262,55 +263,60 @@ describe('a split replaces the sweep that holds a UTXO', () => {
 });
 
 describe('a split after a spike, while only the next-block estimate is still high', () => {
-  /** Both the split and the claim can pay 3,000 sat/kw from this amount. */
+  /** Both the split and the claim can pay the next-block estimate from this amount. */
   const FUNDS_SAT = feeOf(440, 3_000) + costSat(claimJob([urgent(1)]), 3_000);
-  const about = (feeratePerKw: number) => [{ feeratePerKw: expect.closeTo(feeratePerKw, -1) }];
+  const spiked = (round: ReturnType<typeof roundWith>) => ({ ...round, estimates: { ...round.estimates, 2: 3_000 } });
 
   function splitsOf({ supply, made }: ReturnType<typeof supplyOf>, claims = [urgent(1)], height = 100) {
-    const round = roundWith(claims, [], height);
-    const shortage = { job: claimJob(claims), feeratePerKw: 1_000 };
-    supply.provide([shortage], { ...round, estimates: { ...round.estimates, 2: 20_000 } }, () => false);
+    supply.provide(
+      [{ job: claimJob(claims), feeratePerKw: 1_000 }],
+      spiked(roundWith(claims, [], height)),
+      () => false,
+    );
     return made;
   }
 
   it.each([
-    ['pays that estimate if the claim could pay it too', 1_000_000n, 20_000],
-    ['pays no more than the claim could pay after it', FUNDS_SAT, 3_000],
-  ])('%s', (_name, changeSat, feeratePerKw) => {
-    expect(splitsOf(supplyOf({ 11: changeSat }))).toMatchObject(about(feeratePerKw));
-  });
-
-  it('counts the fee for its unconfirmed ancestors', () => {
-    const supply = supplyOf({ 11: FUNDS_SAT + 1_000n });
-    supply.wallet.waitingPackage.mockReturnValue({ weight: 600, feeSat: 800n });
-    expect(splitsOf(supply)).toMatchObject(about(3_000));
+    ['pays that estimate if the claim could pay it too', 0n, undefined, 3_000],
+    ["otherwise pays the estimate for the claim's deadline", -1n, undefined, 1_000],
+    ['counts the fee of its unconfirmed ancestors', 1_000n, { weight: 600, feeSat: 800n }, 3_000],
+    ['counts their weight', 999n, { weight: 600, feeSat: 800n }, 1_000],
+    ['does not count their surplus fee', -1n, { weight: 600, feeSat: 50_000n }, 1_000],
+  ])('%s', (_name, extraSat, ancestors, feeratePerKw) => {
+    const supply = supplyOf({ 11: FUNDS_SAT + extraSat });
+    supply.wallet.waitingPackage.mockReturnValue(ancestors);
+    expect(splitsOf(supply)).toMatchObject([{ feeratePerKw }]);
   });
 
   it('counts the weight of its pieces', () => {
-    const supply = supplyOf({ 11: feeOf(564, 6_000) + costSat(claimJob([urgent(1)]), 6_000) });
-    expect(splitsOf(supply)).toMatchObject([{ pieces: 2, ...about(6_000)[0] }]);
+    const fundsSat = feeOf(564, 9_000) + costSat(claimJob([urgent(1)]), 9_000);
+    const bids = [fundsSat, fundsSat - 1n].flatMap((sat) => {
+      const { supply, made } = supplyOf({ 11: sat });
+      const round = roundWith([urgent(1)]);
+      const shortage = { job: claimJob([urgent(1)]), feeratePerKw: 1_500 };
+      supply.provide([shortage], { ...round, estimates: { ...round.estimates, 2: 9_000 } }, () => false);
+      return made;
+    });
+    expect(bids).toMatchObject([9_000, 1_000].map((feeratePerKw) => ({ pieces: 2, feeratePerKw })));
   });
 
   it('counts only the largest claim of a batch', () => {
-    expect(splitsOf(supplyOf({ 11: FUNDS_SAT }), [urgent(1), urgent(2, 50_000n, 10, 1)])).toMatchObject(about(3_000));
+    const claims = [urgent(1), urgent(2, 50_000n, 10, 1)];
+    expect(splitsOf(supplyOf({ 11: FUNDS_SAT }), claims)).toMatchObject([{ feeratePerKw: 3_000 }]);
   });
 
-  it("pays at least the estimate for the claim's deadline", () => {
-    const supply = supplyOf({ 11: COST_SAT + 441n });
-    supply.wallet.waitingPackage.mockReturnValue({ weight: 600, feeSat: 0n });
-    expect(splitsOf(supply)).toMatchObject(about(1_000));
+  it('is fee-bumped only as far as the claim could follow', () => {
+    const supply = supplyOf({ 11: FUNDS_SAT - 100n }, [sweepOf([], [11])]);
+    expect(splitsOf(supply, [urgent(1)], 101)).toMatchObject([{ feeratePerKw: expect.toSatisfy((n) => n < 3_000) }]);
   });
 
-  it('is fee-bumped by the same rule', () => {
-    expect(splitsOf(supplyOf({ 11: FUNDS_SAT }, [sweepOf([], [11])]), [urgent(1)], 101)).toMatchObject(about(3_000));
-  });
-
-  it('recovers a UTXO by the same rule', () => {
-    const { supply, made } = supplyOf({ 11: FUNDS_SAT }, [sweepOf([1], [11])]);
-    const round = roundWith([]);
-    const estimates = { ...round.estimates, 2: 20_000 };
-    supply.reclaimUtxo(sweepOf([1], [11]), claimJob([urgent(1)]), { ...round, estimates });
-    expect(made).toMatchObject(about(3_000));
+  it.each([
+    [0n, 3_000],
+    [-1n, 1_000],
+  ])('recovers a UTXO by the same rule, with %s sat to spare', (extraSat, feeratePerKw) => {
+    const { supply, made } = supplyOf({ 11: FUNDS_SAT + extraSat }, [sweepOf([1], [11])]);
+    supply.reclaimUtxo(sweepOf([1], [11]), claimJob([urgent(1)]), spiked(roundWith([])));
+    expect(made).toMatchObject([{ feeratePerKw }]);
   });
 });
 
