@@ -42,9 +42,10 @@ export class Mover {
   }
 
   forceClose(peer: Neighbour): void {
-    const { victim, rollback, note } = this.#world;
+    const { victim, rollback, checks, note } = this.#world;
     const { channels, dispatcher } = victim.node;
     rollback.provoke(peer);
+    checks.closedByOwner.add(peer);
     for (const { index: channelIndex, lifecycle } of channels.ofPeer(peer.nodeId)) {
       if (lifecycle === 'normal') note('forceClose');
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'forceClose' } });

@@ -28,6 +28,8 @@ const hasRoom = (peer: Neighbour, { data, htlcs }: LiveChannel): boolean =>
 
 export class LiveChecks {
   readonly faults = new Set<string>();
+  /** The owner has ordered these channels closed. They look usable until the node's next turn. */
+  readonly closedByOwner = new Set<Neighbour>();
   readonly #world: World;
   readonly #means = new Map<Owner, Means>();
 
@@ -91,7 +93,7 @@ export class LiveChecks {
   }
 
   #isIdle(peer: Neighbour): boolean {
-    const end = this.#world.victimsEnd(peer);
+    const end = this.closedByOwner.has(peer) ? undefined : this.#world.victimsEnd(peer);
     return peer.answers && peer.isUsable && end?.isUsable === true && end.htlcs.size === 0 && hasRoom(peer, end);
   }
 
