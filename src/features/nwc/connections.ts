@@ -14,6 +14,12 @@ const MAX_CONNECTIONS = 100;
 
 const nostrKeyOf = (secret: Uint8Array): string => hexOf(secp256k1.publicKey(secret).subarray(1));
 
+let serviceModule: Promise<{ NwcService: typeof NwcService }> | undefined;
+
+/** Imports only once. A test runner takes real time for each import, during which virtual time would race ahead. */
+export const loadNwcService = (): Promise<{ NwcService: typeof NwcService }> =>
+  (serviceModule ??= import('./service.ts'));
+
 /** Makes, lists and revokes the connections of wallet apps. The code that serves them loads with the first one. */
 export class NwcConnections {
   readonly #nostr: NostrTransport | undefined;
@@ -132,7 +138,7 @@ export class NwcConnections {
       if (event.type === 'payment' || event.type === 'invoice')
         this.#withService(nostr, (service) => service.hear(event));
     });
-    return (this.#service = import('./service.ts').then(
+    return (this.#service = loadNwcService().then(
       ({ NwcService }) => new NwcService(this.#node, this.#store, nostr, this.#stopping.signal),
     ));
   }

@@ -5,6 +5,7 @@ import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import type { Clock } from '../../../../common/runtime/clock.ts';
+import { loadNwcService } from '../../../../features/nwc/connections.ts';
 import { KINDS, secondsOf } from '../../../../features/nwc/envelope.ts';
 import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../../features/nwc/transport.ts';
 import type { Seeded } from '../../seeded.ts';
@@ -60,7 +61,7 @@ export class WalletApp implements NostrTransport {
 
   async connect(owner: Owner, budgetSat: number): Promise<void> {
     // Virtual time would race ahead while the node waits for this module.
-    await import('../../../../features/nwc/service.ts');
+    await loadNwcService();
     const limits = { name: 'app', budgetSat: BigInt(budgetSat), per: 'total' } as const;
     const { uri, walletPubkey: wallet } = await this.#world.mesh.outcome(owner.api.createnwc(limits));
     const secret = bytesOf(uri.slice(uri.lastIndexOf('=') + 1));
