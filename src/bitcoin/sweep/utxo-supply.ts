@@ -341,6 +341,12 @@ export class UtxoSupply {
       this.#freedSat(source) > maxOf(missingSat + keptSat, 0n) + maxOf(splitSat, source.holder?.feeSat ?? 0n);
     const worstSat = (shares?.get(job.claims[0]?.channelIndex ?? -1)?.neededSat ?? 0n) / BigInt(FEERATE_MULTIPLE);
     const hasItsShare = this.#heldSat(own) >= maxOf(costSat(job, estimate), worstSat);
+    const enforcement = wallet.reserve.enforcement(book.heldSat());
+    // Once a split has replaced `holder`, `job` may have to leave a part of the freed funds for the channel of `holder`.
+    const othersSat = (holder: Sweep): Sat => {
+      const kept = keptFunds(enforcement, job.claims[0]?.channelIndex, book.heldSat(holder));
+      return toLeave(job, estimate, costSat(job, estimate), kept).othersSat;
+    };
     const held = book.active().flatMap((holder) => {
       const other = jobOfSweep(holder, round);
       const outranks = byPriority(job, other, round) < 0 && !wouldJoin(job, other);
@@ -350,23 +356,13 @@ export class UtxoSupply {
       // `holder` by RBF, which wastes the entire fee of `holder`. We therefore forbid it if `holder` is urgent and
       // `job` already has enough UTXOs to pay the estimated feerate.
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
-      return sources.filter(
-        (source) => source.pieces > 1 || (mayTakeAll && helps(source, this.#keptSat(job, estimate, holder))),
-      );
+      return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source, othersSat(holder))));
     });
     const change = wallet
       .ownChange()
       .map((utxo) => sourceOf(utxo, undefined))
       .filter((source) => helps(source));
     return [...change, ...held].sort((a, b) => Number(wallet.utxoSat(b.utxo) - wallet.utxoSat(a.utxo)));
-  }
-
-  /** Returns what `job` must leave for other channels once a split has replaced `holder`, whose channel may be one. */
-  #keptSat(job: Job, feeratePerKw: number, holder: Sweep): Sat {
-    const { book, wallet } = this.#options;
-    const enforcement = wallet.reserve.enforcement(book.heldSat());
-    const kept = keptFunds(enforcement, job.claims[0]?.channelIndex, book.heldSat(holder));
-    return toLeave(job, feeratePerKw, costSat(job, feeratePerKw), kept).othersSat;
   }
 
   /**
