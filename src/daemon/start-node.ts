@@ -226,7 +226,7 @@ async function startWith(
     if (lent === undefined)
       release.push(
         checkInBackground(
-          database,
+          started.database,
           (message) => started.alarms.raise('storage_damaged', 'node', { message }),
           systemClock,
           ROW_CHECKS,

@@ -4,6 +4,7 @@ import type { Answers, Methods } from '../api/method.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
 import type { TurnParticipant } from '../common/runtime/turn.ts';
 import type { Migration } from '../common/storage/database.ts';
+import type { ChecksumRules } from '../common/storage/row-checksums/covered-table.ts';
 import type { LiveChannel } from '../lightning/channels/live-channel.ts';
 import type { FeatureTerms, Slots } from '../lightning/slots.ts';
 import type { Node } from './node.ts';
@@ -55,13 +56,18 @@ export interface Feature<Contract extends FeatureContract, Adapters, Made> {
    * `create`.
    */
   readonly migrations?: Readonly<Record<string, readonly Migration[]>>;
+  /** The feature's tables on which funds depend. The node keeps their checksums, and corrects a flipped bit. */
+  readonly checksums?: ChecksumRules;
   terms?(options: Own<Contract, Adapters>['options']): FeatureTerms;
   /** Creates the feature's components. They must stay idle until a hook or an API method is called. */
   create(node: Node, own: Own<Contract, Adapters>): Made;
 }
 
 /** `Feature` without its type parameters. The node's core handles all features through this type. */
-export interface AnyFeature extends Pick<Feature<FeatureContract, unknown, unknown>, 'contract' | 'migrations'> {
+export interface AnyFeature extends Pick<
+  Feature<FeatureContract, unknown, unknown>,
+  'contract' | 'migrations' | 'checksums'
+> {
   terms?(options: never): FeatureTerms;
   create(node: Node, own: never): Omit<Running, 'api'> & { readonly api: object };
 }

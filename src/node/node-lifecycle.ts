@@ -79,6 +79,7 @@ export class NodeLifecycle {
     this.#parts.bridge?.start();
     void backups.reachPeers();
     compactOldRows(options.database, this.#parts.tasks, options.logger);
+    this.#parts.database.checkRegularly(this.#parts.tasks, options);
   }
 
   *#wantPeers(): Steps {

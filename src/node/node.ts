@@ -7,6 +7,7 @@ import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
 import type { Steps } from '../common/runtime/slices.ts';
 import { Tasks } from '../common/runtime/tasks.ts';
+import { ChecksummedDatabase } from '../common/storage/row-checksums/checksummed-database.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import { DualFundingWatch } from '../lightning/chain/dual-funding-watch.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
@@ -35,6 +36,7 @@ import { createTowers } from './create/towers.ts';
 import type { AnyFeature } from './feature.ts';
 import { gatedOptions } from './gate/gated-options.ts';
 import { channelWorld, peerHandlers, streamListener, turnHandlers } from './handlers.ts';
+import { checksumsOf } from './node-checksums.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -55,11 +57,13 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
     Object.values(features).map((each) => each.terms?.(given as never) ?? {}),
   );
   const slots = {} as Slots;
-  const options = gatedOptions({ ...given, ...terms }, gate, (transaction) =>
+  const database = new ChecksummedDatabase(given.database, checksumsOf(features));
+  const options = gatedOptions({ ...given, ...terms, database }, gate, (transaction) =>
     parts.unverifiedChannels.withholds(transaction),
   );
   const tasks = new Tasks(options.clock);
   const damagedRows = new DamagedRowsAlarm(options.database, options.logger, tasks.signal);
+  yield* database.check();
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
   const moneyFeed = new MoneyFeed(options);
@@ -140,6 +144,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   });
   const parts: NodeParts = {
     options,
+    database,
     nodeId,
     dispatcher,
     gate,
@@ -203,6 +208,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   parts.bridge = options.bridge?.(parts);
   const node: Node = Object.assign(new NodeLifecycle(parts), parts);
   addFeatures(node, features);
+  database.cover();
   payments.inTurnApi.held.holder = slots.forwardHolder;
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));

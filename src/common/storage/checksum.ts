@@ -27,7 +27,7 @@ export function verified(database: Database, id: RowId, bytes: Uint8Array, check
 }
 
 /** A CRC is linear: the difference between the two checksums depends only on the flipped bit's distance from the end. */
-function correctedBy(bytes: Uint8Array, difference: number): Uint8Array | undefined {
+export function correctedBy(bytes: Uint8Array, difference: number): Uint8Array | undefined {
   const isInChecksum = (difference & (difference - 1)) === 0;
   if (isInChecksum) return bytes;
   for (let bit = 8 * bytes.length - 1, effect = 1; bit >= 0; bit--) {
@@ -67,7 +67,7 @@ export const checkedJsonRows = <Value>(
 type Column = number | bigint | Uint8Array;
 
 /** The widths of SQLite's integers, in bits (https://sqlite.org/fileformat.html, "Record Format"). */
-const WIDTHS = [8, 16, 24, 32, 48];
+export const INTEGER_WIDTHS: readonly number[] = [8, 16, 24, 32, 48];
 
 /**
  * Returns the bytes that the checksum of some columns covers. Never change this layout. SQLite stores an integer in as
@@ -89,7 +89,7 @@ function packed(columns: readonly Column[]): Uint8Array {
 }
 
 const asStored = (value: bigint): bigint =>
-  BigInt.asUintN(WIDTHS.find((bits) => BigInt.asIntN(bits, value) === value) ?? 64, value);
+  BigInt.asUintN(INTEGER_WIDTHS.find((bits) => BigInt.asIntN(bits, value) === value) ?? 64, value);
 
 /** A checksum over these columns of a table. Their integers must not be negative. */
 export class ColumnsChecksum<Name extends string> {

@@ -49,6 +49,8 @@ export interface Database {
   reading<T>(work: () => T): T;
   /** Runs a component's pending migrations. New migrations may only be appended to the list. */
   migrate(component: string, migrations: readonly Migration[]): void;
+  /** See `ChecksummedDatabase.checkRow`. */
+  checkRow?(table: string, key: SqlParameter): void;
   /** Closes the database permanently, and rolls back any open transaction. Calling `close` again does nothing. */
   close(): void;
 }

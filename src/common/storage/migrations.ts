@@ -1,5 +1,6 @@
 import type { Database } from './database.ts';
 import { damagedError, StorageError } from './errors.ts';
+import { dropChecksums } from './row-checksums/triggers.ts';
 
 /**
  * One change to a component's schema. Never edit the name or SQL of an existing migration, since it has already been
@@ -22,6 +23,8 @@ export function applyMigrations(database: Database, component: string, migration
          component TEXT NOT NULL, sequence INTEGER NOT NULL, name TEXT NOT NULL, PRIMARY KEY (component, sequence)
        ) STRICT`,
     );
+    // A migration may change any row or column. The node computes the checksums again afterwards.
+    dropChecksums(database);
     // Count the applied migrations again, since another process may have applied more after the `isUpToDate` check.
     const applied = appliedNames(database, component).length;
     for (const [sequence, migration] of migrations.entries()) {

@@ -8,6 +8,7 @@ import { accountingMigrations } from './schema.ts';
 export const accounting = feature({
   contract,
   migrations: { accounting: accountingMigrations },
+  checksums: { archived_until: {} },
   create(node) {
     const { database, clock, logger } = node.options;
     let notedMs = -Infinity;

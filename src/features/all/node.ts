@@ -3,8 +3,10 @@ import type { NodeOptions as CoreOptions } from '../../api/core-parts.ts';
 import { joined, type All } from '../../common/joined.ts';
 import { atOnce, type Steps } from '../../common/runtime/slices.ts';
 import type { Migration } from '../../common/storage/database.ts';
+import type { ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
 import type { AnyFeature } from '../../node/feature.ts';
 import { nodeApi as apiOf } from '../../node/node-api.ts';
+import { checksumsOf } from '../../node/node-checksums.ts';
 import { CORE_MIGRATIONS } from '../../node/node-migrations.ts';
 import { buildNode as buildWith, type Node as CoreNode } from '../../node/node.ts';
 import { withSkippedRows } from '../../node/skipped-rows.ts';
@@ -47,3 +49,5 @@ export const NODE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = j
   CORE_MIGRATIONS,
   ...Object.values<AnyFeature>(features).map(({ migrations = {} }) => migrations),
 ]);
+
+export const NODE_CHECKSUMS: ChecksumRules = checksumsOf(features);

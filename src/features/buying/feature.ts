@@ -11,6 +11,7 @@ import { buyingMigrations } from './schema.ts';
 export const buying = feature({
   contract,
   migrations: { buying: buyingMigrations },
+  checksums: { liquidity_purchases: {} },
   terms: ({ buying }) => ({
     toSelfDelays: buying.delays,
     maxPurchaseRiskSat: maxOf(buying.maxTrustedSat, buying.maxPriceSat),

@@ -9,6 +9,7 @@ import { PsbtOpens } from './psbt-opens.ts';
 export const cold = feature({
   contract,
   migrations: { 'outside fundings': outsideMigrations },
+  checksums: { outside_fundings: {} },
   create(node, { options, alarms }) {
     const rule = options.cold?.rule;
     const outsideStore = new OutsideStore(node.options.database);

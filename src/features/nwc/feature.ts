@@ -15,6 +15,7 @@ export interface NwcAdapters {
 export const nwc = feature({
   contract,
   migrations: { nwc: nwcMigrations },
+  checksums: { nwc_connections: {}, nwc_requests: {} },
   create(node, { options: { nostr } }: Own<typeof contract, NwcAdapters>) {
     const nwc = new NwcConnections(node, nostr && gatedNostr(nostr, node.gate));
     const view = async (connection: StoredConnection): Promise<Output<'revokenwc'>> => ({

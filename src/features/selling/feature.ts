@@ -8,6 +8,7 @@ import { saleMigrations } from './sale-store.ts';
 export const selling = feature({
   contract,
   migrations: { 'liquidity sales': saleMigrations },
+  checksums: { liquidity_sales: { where: '$.ended_ms IS NULL' }, jit_reservations: {} },
   terms: (options) => ({ isProvider: options.selling !== undefined }),
   create(node, { options, alarms }) {
     const provider = new Provider({ ...node, alarms }, options.selling);

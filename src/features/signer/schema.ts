@@ -1,4 +1,12 @@
 import type { Migration } from '../../common/storage/database.ts';
+import { allRows, type ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
+import { CHANNEL_AND_WALLET_CHECKSUMS } from '../../node/node-checksums.ts';
+
+export const SIGNER_CHECKSUMS: ChecksumRules = {
+  ...CHANNEL_AND_WALLET_CHECKSUMS,
+  ...allRows('signer', 'signer_channels', 'signer_offers', 'signer_preimages'),
+  ...allRows('signer_usage', 'signer_spends', 'signer_approvals'),
+};
 
 export const signerMigrations: readonly Migration[] = [
   {

@@ -15,12 +15,14 @@ import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../common/alarms/alarms.ts';
+import { DamagedRowsAlarm } from '../../common/alarms/damaged-rows-alarm.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { atOnce } from '../../common/runtime/slices.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
+import { ChecksummedDatabase } from '../../common/storage/row-checksums/checksummed-database.ts';
 import { decodeBackup } from '../../lightning/backup/backup-codec.ts';
 import { planRestore, withoutAddresses } from '../../lightning/backup/restore.ts';
 import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
@@ -49,6 +51,7 @@ import { Openings } from './openings.ts';
 import { DESCRIPTOR_GAP } from './pairing.ts';
 import { RequestHandler } from './request-handler.ts';
 import { Rules, type SignerPolicy } from './rules.ts';
+import { SIGNER_CHECKSUMS } from './schema.ts';
 import { SignerStore } from './store.ts';
 
 export interface ValidatingSignerOptions {
@@ -102,10 +105,13 @@ export class ValidatingSigner {
   #hasNewBlock = false;
 
   constructor(options: ValidatingSignerOptions) {
-    const { database, keys, chain, chainName, chainHash, clock, logger, schedule, policy } = options;
+    const { keys, chain, chainName, chainHash, clock, logger, schedule, policy } = options;
     this.#options = options;
     this.#tasks = new Tasks(clock);
     const alarms = (this.alarms = new Alarms({ logger, clock, onChange: () => this.onStatus() }));
+    const database = new ChecksummedDatabase(options.database, SIGNER_CHECKSUMS);
+    new DamagedRowsAlarm(database, logger, this.#tasks.signal).start(alarms);
+    atOnce(database.check());
     const dispatcher = (this.#dispatcher = new Dispatcher({ database, schedule }));
     const channelPolicy = channelPolicyOf(options);
     const store = new SignerStore(database, () => clock.now());
@@ -163,7 +169,15 @@ export class ValidatingSigner {
       slots: { outsideCoins: { handleChainEvent: ignore, watchedScripts: () => [] } },
     }));
     const startChain = persistentChain(chain, { clock, signal: this.#tasks.signal });
-    this.#follower = new ChainFollower({ chain, startChain, clock, dispatcher, feed, watchedScripts: () => undefined });
+    this.#follower = new ChainFollower({
+      chain,
+      startChain,
+      clock,
+      dispatcher,
+      feed,
+      channels,
+      watchedScripts: () => undefined,
+    });
     const submit: FundingOptions['submit'] = (channelIndex, event) =>
       dispatcher.submit({ to: 'channel', channelIndex, event });
     this.#funding = new Funding({ wallet, chain, channels, alarms, logger, submit });
@@ -241,6 +255,8 @@ export class ValidatingSigner {
     };
     this.#handler = new RequestHandler(this.context, parts);
     this.#wire();
+    database.cover();
+    database.checkRegularly(this.#tasks, options);
   }
 
   /** Resolves when the signer has caught up with the chain, and may take requests. */

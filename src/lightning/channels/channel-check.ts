@@ -8,6 +8,7 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
+import { neighboursOf } from '../../common/storage/row-checksums/flipped-bit.ts';
 import { checksumOf } from './channel-rows.ts';
 import { mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
@@ -32,10 +33,15 @@ export function* checkChannels(store: ChannelStore, signer: Signer): Steps<numbe
     if (stored.checksum !== null) sum += checksumOf(hashState(snapshot ? rowText(snapshot) : stored.row));
     yield;
   }
-  if (sum !== checksumSum) throw damagedError(store.path, 'a channel is missing, or is older than the last commit');
-  if (replayed.size > 0) store.repair([...replayed.values()]);
+  const isSumFlipped = sum !== checksumSum && isOneBitOff(sum, checksumSum ?? sum);
+  if (sum !== checksumSum && !isSumFlipped)
+    throw damagedError(store.path, 'a channel is missing, or is older than the last commit');
+  if (replayed.size > 0 || isSumFlipped) store.repair([...replayed.values()], isSumFlipped);
   return [...replayed.keys()];
 }
+
+/** A missing or older channel changes the sum by a random amount, which is a single bit once in about 2^26 cases. */
+const isOneBitOff = (sum: number, stored: number): boolean => neighboursOf(BigInt(stored)).includes(BigInt(sum));
 
 function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signer: Signer): boolean {
   if (checksum !== null && checksum !== checksumOf(hashState(row))) return false;

@@ -127,9 +127,10 @@ export class ChannelStore implements Journals {
     return { rows: this.#database.all<StoredRow>(sql), checksumSum: lastCommitOf(this.#database)?.channels };
   }
 
-  /** Overwrites damaged channel rows with `snapshots`. Opens its own database transaction. */
-  repair(snapshots: readonly ChannelSnapshot[]): void {
+  /** Overwrites damaged channel rows with `snapshots`. Also computes the sum of checksums again. Opens its own database transaction. */
+  repair(snapshots: readonly ChannelSnapshot[], isSumFlipped = false): void {
     const database = this.#database;
+    if (isSumFlipped) reportDamage(database, ['last_commit'], 'one bit was flipped', true);
     database.transaction(() => {
       for (const snapshot of snapshots) {
         const row = rowText(snapshot);

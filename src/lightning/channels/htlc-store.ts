@@ -1,5 +1,6 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { HtlcChange, HtlcRow } from '../../../machines/htlc/htlc-table.ts';
+import { htlcMachine } from '../../../machines/htlc/htlc.machine.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
@@ -83,13 +84,16 @@ export class HtlcStore {
     }));
   }
 
-  /** Returns whether a channel's HTLCs match their checksums, and each has its onion. */
+  /** Returns whether a channel's HTLCs match their checksums, and pair up with its onions. */
   areIntact(channelIndex: number): boolean {
     const sql = `SELECT htlcs.*, onion IS NOT NULL AS has_onion FROM htlcs
       LEFT JOIN htlc_onions USING (channel_index, direction, id_u64) WHERE channel_index = ?`;
-    return this.#database
-      .all<PendingRow & { checksum: number | null; has_onion: number }>(sql, channelIndex)
-      .every((row) => row.has_onion === 1 && (row.checksum === null || row.checksum === CHECKSUM.of(row)));
+    type Row = PendingRow & Pick<HtlcRecord, 'state'> & { checksum: number | null; has_onion: number };
+    const rows = this.#database.all<Row>(sql, channelIndex);
+    const isIntact = (row: Row): boolean =>
+      row.has_onion === 1 && row.state in htlcMachine.states && (row.checksum ?? CHECKSUM.of(row)) === CHECKSUM.of(row);
+    const onions = this.#database.all('SELECT 1 FROM htlc_onions WHERE channel_index = ?', channelIndex);
+    return rows.every(isIntact) && onions.length === rows.length;
   }
 
   save(channel: ChannelData, changes: readonly HtlcChange[]): void {

@@ -1,7 +1,8 @@
 import { BLANK_IMAGE, imageOf, restoreImage, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
 import { openRewindable } from '../../../adapters/sqlite/sqlite-database.ts';
 import type { Database, Migration, RewindableDatabase } from '../../../common/storage/database.ts';
-import { NODE_MIGRATIONS } from '../../../features/all/node.ts';
+import { ChecksummedDatabase } from '../../../common/storage/row-checksums/checksummed-database.ts';
+import { NODE_CHECKSUMS, NODE_MIGRATIONS } from '../../../features/all/node.ts';
 
 /** This many databases wait for the next mesh, which is enough for the largest topology. */
 const MAX_SPARE = 100;
@@ -60,5 +61,6 @@ function spareFor(image: DatabaseImage | undefined): Loan | undefined {
 function migrate(database: Database): DatabaseImage {
   restoreImage(database, BLANK_IMAGE);
   for (const [component, migrations] of Object.entries(NODE_MIGRATIONS)) database.migrate(component, migrations);
+  new ChecksummedDatabase(database, NODE_CHECKSUMS).cover();
   return (migrated = imageOf(database));
 }

@@ -130,6 +130,7 @@ export class InvoiceStore {
 
   /** Throws `DamagedRowError` if the invoice's row is damaged. */
   get(paymentHash: Uint8Array): StoredInvoice | undefined {
+    this.#database.checkRow?.('invoices', paymentHash);
     const row = this.#database.get<InvoiceRow>('SELECT * FROM invoices WHERE payment_hash = ?', paymentHash);
     return row && invoiceRows.one(this.#database, row);
   }

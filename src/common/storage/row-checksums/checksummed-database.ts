@@ -1,0 +1,154 @@
+/**
+ * Keeps a checksum for each row on which funds depend, and corrects a flipped bit. Stores need no code for this.
+ *
+ * Invariants:
+ * 1. A row and its checksum are written in one transaction, so `changed_rows` is empty after each commit of this class.
+ * 2. A migration removes all checksums (see `applyMigrations`), so `check` must run before the migrations.
+ * 3. Checksums are written by ordinary statements, so a standby that replays the statements has them too.
+ */
+import type { Logger } from '../../logging.ts';
+import { inSlices, type Steps } from '../../runtime/slices.ts';
+import type { Tasks } from '../../runtime/tasks.ts';
+import { crcOf } from '../checksum.ts';
+import { reportDamage } from '../damaged-rows.ts';
+import { atomically, type Database, type Migration, type SqlParameter } from '../database.ts';
+import { hasTable } from '../last-commit.ts';
+import { correct, wasWritten } from './correct-row.ts';
+import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, triggerNameOf, type ChecksumRules } from './covered-table.ts';
+import { causeOf, findDamage, findSuspects, isRenumbered, suspectsAt } from './find-damage.ts';
+import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
+
+const CHECK_INTERVAL_MS = 60 * 60_000;
+const WRITES = /^\s*(?:INSERT|UPDATE|DELETE|REPLACE|WITH)\b/;
+
+export class ChecksummedDatabase implements Database {
+  readonly path: string;
+  readonly #inner: Database;
+  #tables: CoveredTables;
+  /** False until the database has the table `changed_rows`. */
+  #isNoting: boolean;
+  #isCovering = false;
+
+  constructor(inner: Database, rules: ChecksumRules) {
+    this.path = inner.path;
+    this.#inner = inner;
+    this.#tables = new CoveredTables(inner, rules);
+    this.#isNoting = hasTable(inner, 'changed_rows');
+  }
+
+  get inTransaction(): boolean {
+    return this.#inner.inTransaction;
+  }
+
+  get<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row | undefined {
+    return this.#inner.get(sql, ...parameters);
+  }
+
+  all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[] {
+    return this.#inner.all(sql, ...parameters);
+  }
+
+  reading<T>(work: () => T): T {
+    return this.#inner.reading(work);
+  }
+
+  run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number } {
+    if (this.inTransaction || !WRITES.test(sql)) return this.#inner.run(sql, ...parameters);
+    return this.transaction(() => this.#inner.run(sql, ...parameters));
+  }
+
+  execute(script: string): void {
+    atomically(this, () => this.#inner.execute(script));
+  }
+
+  transaction<T>(work: () => T): T {
+    return this.#inner.transaction(() => {
+      const result = work();
+      if (this.#isNoting) this.#writeChecksums();
+      return result;
+    });
+  }
+
+  migrate(component: string, migrations: readonly Migration[]): void {
+    this.#inner.migrate(component, migrations);
+    if (this.#isCovering) this.cover();
+  }
+
+  close(): void {
+    this.#inner.close();
+  }
+
+  /** Gives checksums to the tables that have none yet. Call this after the migrations. */
+  cover(): void {
+    const inner = this.#inner;
+    const { rules } = this.#tables;
+    this.#isCovering = true;
+    const present = namesOf(inner, "SELECT name FROM sqlite_schema WHERE type = 'table'").filter(
+      (name) => name in rules,
+    );
+    const wanted = new Set(present.map((name) => triggerNameOf(name, rules[name] ?? {})));
+    const triggers = triggersOf(inner);
+    if (triggers.length === 3 * wanted.size && triggers.filter((name) => wanted.has(name)).length === wanted.size)
+      return;
+    const tables = (this.#tables = new CoveredTables(inner, rules));
+    const script = present.map((name) => tables.get(name).script).join('');
+    inner.transaction(() => {
+      dropChecksums(inner);
+      inner.execute(CHECKSUM_TABLES + script);
+      this.#writeChecksums();
+    });
+    this.#isNoting = true;
+  }
+
+  /** Corrects the rows that have one flipped bit, and reports each damaged row to `onDamagedRow`. */
+  *check({ withLazy = false }: { readonly withLazy?: boolean } = {}): Steps {
+    this.#repair(yield* findSuspects(this, this.#tables, withLazy));
+  }
+
+  /** A disk can also damage a row while the node runs, which may be for months. */
+  checkRegularly(tasks: Tasks, { schedule, logger }: { schedule: (run: () => void) => void; logger: Logger }): void {
+    tasks.repeat(CHECK_INTERVAL_MS, () =>
+      inSlices(this.check({ withLazy: true }), schedule, tasks.signal).catch((error: unknown) => {
+        if (!tasks.isStopped) logger.warn({ err: error }, 'could not compare the stored rows with their checksums');
+      }),
+    );
+  }
+
+  /** Like `check`, for one lazy row of a table whose key is one column. */
+  checkRow(name: string, key: SqlParameter): void {
+    if (this.#isCovering && !this.inTransaction) this.#repair(suspectsAt(this, this.#tables.get(name), key));
+  }
+
+  #repair(suspects: readonly string[]): void {
+    if (suspects.length === 0) return;
+    const reports = this.transaction(() =>
+      findDamage(this, this.#tables, suspects).flatMap((damage) => {
+        const isCorrected = correct(this, damage);
+        return (isCorrected ? isRenumbered(damage) : wasWritten(this, damage)) ? [] : { damage, isCorrected };
+      }),
+    );
+    for (const { damage, isCorrected } of reports) reportDamage(this, damage.id, causeOf(damage), isCorrected);
+  }
+
+  #writeChecksums(): void {
+    const inner = this.#inner;
+    const names = namesOf(inner, 'SELECT DISTINCT list AS name FROM changed_rows');
+    if (names.length === 0) return;
+    const checksums = names.flatMap((name) => {
+      const table = this.#tables.get(name);
+      const sql = `SELECT c.note, ${table.isLazy} AS is_lazy, ${table.bytes} AS bytes
+        FROM (SELECT min(rowid) AS note, k0, k1, k2 FROM changed_rows WHERE list = '${name}' GROUP BY k0, k1, k2) c
+        CROSS JOIN ${name} t ON ${table.hasKeyOfEntry} WHERE ${table.isCovered()}`;
+      return inner
+        .all<{ note: number; is_lazy: number; bytes: Uint8Array | null }>(sql)
+        .map(({ note, is_lazy: isLazy, bytes }) => [note, isLazy ? LAZY : '', crcOf(bytes ?? '')]);
+    });
+    inner.run(`DELETE FROM row_checksums WHERE ${IS_NOTED}`);
+    inner.run(
+      `INSERT INTO row_checksums SELECT list || (value ->> 1), k0, k1, k2, value ->> 2
+         FROM json_each(?) CROSS JOIN changed_rows c ON c.rowid = value ->> 0`,
+      JSON.stringify(checksums),
+    );
+    inner.run('DELETE FROM changed_rows');
+  }
+}

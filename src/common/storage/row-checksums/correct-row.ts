@@ -1,0 +1,52 @@
+/** Writes a damaged row back as it was. */
+import { hexOf } from '../../../../protocols/hex.ts';
+import { crcOf } from '../checksum.ts';
+import type { Database } from '../database.ts';
+import { IS_NOTED, LAZY, type CoveredTable } from './covered-table.ts';
+import { ENTRY_ID, keyIn, type Damage } from './find-damage.ts';
+import { bytesOf, type Cell } from './flipped-bit.ts';
+
+/** A value is written in hex, since a flipped bit can make a text invalid UTF-8. */
+const literalOf = ({ type, bytes }: Cell): string => `CAST(x'${hexOf(bytes)}' AS ${type})`;
+
+const hasKey = (table: CoveredTable, key: readonly Cell[]): string =>
+  key.map((cell, place) => `t."${table.key[place]}" = ${literalOf(cell)}`).join(' AND ');
+
+/**
+ * Returns false if the row cannot be corrected. The writes are scripts, since a standby compares how many rows any other
+ * statement has changed, and its own copy of the row is not damaged.
+ */
+export function correct(database: Database, { row, entry, original }: Damage): boolean {
+  if (row === undefined || entry === undefined || original === undefined) return false;
+  const { table, key, cells } = row;
+  const place = original.findIndex((cell, at) => cell !== cells[at]);
+  const cell = original[place];
+  if (cell !== undefined) {
+    // The flip has fired no trigger, so its correction must fire none either.
+    const sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ?";
+    const triggers = database.all<{ name: string; sql: string }>(sql, table.name);
+    database.execute(`${triggers.map(({ name }) => `DROP TRIGGER ${name};`).join('')}
+      UPDATE OR IGNORE ${table.name} AS t SET "${table.columns[place]}" = ${literalOf(cell)} WHERE ${hasKey(table, key)};
+      ${triggers.map((trigger) => `${trigger.sql};`).join('')}`);
+  }
+  const corrected = `FROM ${table.name} t WHERE ${hasKey(table, keyIn(row, original))}`;
+  const checksum = crcOf(bytesOf(original));
+  // Another row may have taken the original key meanwhile.
+  const stored = database.get<{ bytes: Uint8Array | null }>(`SELECT ${table.bytes} AS bytes ${corrected}`);
+  if (stored === undefined || crcOf(stored.bytes ?? '') !== checksum) return false;
+  database.execute(`DELETE FROM row_checksums AS c WHERE ${ENTRY_ID} = '${entry.id}';
+    INSERT OR REPLACE INTO row_checksums
+      SELECT '${table.name}' || iif(${table.isLazy}, '${LAZY}', ''), ${table.keyOf()}, ${checksum} ${corrected};`);
+  return true;
+}
+
+/** Returns true if SQL from outside the node has changed the row, so that the row may rightly differ from its checksum. */
+export function wasWritten(database: Database, { row, entry }: Damage): boolean {
+  if (entry !== undefined)
+    return database.get(`SELECT 1 FROM row_checksums c WHERE ${IS_NOTED} AND ${ENTRY_ID} = ?`, entry.id) !== undefined;
+  if (row === undefined) return false;
+  const { table, key } = row;
+  const sql = `SELECT 1 FROM changed_rows c, ${table.name} t
+    WHERE c.list = '${table.name}' AND ${table.hasKeyOfEntry} AND ${hasKey(table, key)}`;
+  return database.get(sql) !== undefined;
+}

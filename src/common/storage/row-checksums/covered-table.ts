@@ -1,0 +1,122 @@
+/**
+ * Describes in SQL how the rows of one table get their checksums.
+ *
+ * Triggers note the key of each changed row in `changed_rows`. Before the commit, `ChecksummedDatabase` turns these notes
+ * into entries of `row_checksums`. The checksums have their own table, so that a finished payment keeps none, and so that
+ * a row whose key is damaged is missed.
+ */
+import { crcOf } from '../checksum.ts';
+import type { Database } from '../database.ts';
+import { namesOf, TRIGGER_PREFIX, triggersOf } from './triggers.ts';
+
+/** In the SQL conditions of a rule, `$.` stands before each column. */
+export interface ChecksumRule {
+  /** Only these rows have a checksum (default: all). */
+  readonly where?: string;
+  /** These rows can be too many to check at startup. The hourly check covers them, and a reader may call `checkRow`. */
+  readonly lazy?: string;
+  /** The checksum covers only these columns, which must include the key (default: all). */
+  readonly columns?: readonly string[];
+}
+
+export type ChecksumRules = Readonly<Record<string, ChecksumRule>>;
+
+export const allRows = (...tables: readonly string[]): ChecksumRules =>
+  Object.fromEntries(tables.map((table) => [table, {}]));
+
+/** `list` is the name of the row's table, and ends with `LAZY` if the startup check skips the row. */
+export const CHECKSUM_TABLES = `
+  CREATE TABLE IF NOT EXISTS row_checksums (
+    list TEXT, k0 ANY, k1 ANY, k2 ANY, checksum INTEGER NOT NULL, PRIMARY KEY (list, k0, k1, k2)
+  ) STRICT, WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS changed_rows (list TEXT, k0 ANY, k1 ANY, k2 ANY) STRICT;`;
+export const LAZY = '*';
+/** Selects the entries of `row_checksums` whose rows have changed. */
+export const IS_NOTED = `(list, k0, k1, k2) IN (SELECT list || suffix.column1, k0, k1, k2
+  FROM changed_rows, (VALUES (''), ('${LAZY}')) suffix)`;
+const KEY_PLACES = [0, 1, 2] as const;
+
+/** The name changes with the rule, so that a node never judges old checksums by a new rule. */
+export const triggerNameOf = (table: string, rule: ChecksumRule): string =>
+  `${TRIGGER_PREFIX}${table}_${crcOf(JSON.stringify(rule)) >>> 0}`;
+
+/** The SQL of this class calls the table `t`, and a row of `row_checksums` or `changed_rows` `c`. */
+export class CoveredTable {
+  readonly name: string;
+  readonly columns: readonly string[];
+  /** The primary key, or else the first unique index, or else the rowid. */
+  readonly key: readonly string[];
+  /** The bytes that the checksum covers. Never change this layout. */
+  readonly bytes: string;
+  readonly hasKeyOfEntry: string;
+  readonly #rule: ChecksumRule;
+
+  constructor(database: Database, name: string, rule: ChecksumRule) {
+    this.name = name;
+    this.#rule = rule;
+    this.columns = rule.columns ?? namesOf(database, 'SELECT name FROM pragma_table_info(?)', name);
+    const primary = namesOf(database, 'SELECT name FROM pragma_table_info(?) WHERE pk ORDER BY pk', name);
+    const unique = `SELECT name FROM pragma_index_info((SELECT min(name) FROM pragma_index_list(?) WHERE origin = 'u'))`;
+    const key = primary.length > 0 ? primary : namesOf(database, unique, name);
+    if (key.length > KEY_PLACES.length) throw new TypeError(`the key of ${name} has too many columns for a checksum`);
+    this.key = key.length > 0 ? key : ['rowid'];
+    this.bytes = `CAST(concat(${this.columns.map((column) => `t."${column}"`).join(", ',', ")}) AS BLOB)`;
+    this.hasKeyOfEntry = KEY_PLACES.map((place) => `${this.#keyAt(place, 't')} = c.k${place}`).join(' AND ');
+  }
+
+  isCovered(row = 't'): string {
+    return `(${(this.#rule.where ?? '1').replaceAll('$.', `${row}.`)})`;
+  }
+
+  get isLazy(): string {
+    return `(${(this.#rule.lazy ?? '0').replaceAll('$.', 't.')})`;
+  }
+
+  keyOf(row = 't'): string {
+    return KEY_PLACES.map((place) => this.#keyAt(place, row)).join();
+  }
+
+  #keyAt(place: number, row: string): string {
+    return this.key[place] === undefined ? '0' : `${row}."${this.key[place]}"`;
+  }
+
+  /** Returns the script that creates the triggers, and notes all rows as changed. */
+  get script(): string {
+    const { name, columns } = this;
+    const trigger = `CREATE TRIGGER ${triggerNameOf(name, this.#rule)}`;
+    const note = (row: string): string => `INSERT INTO changed_rows SELECT '${name}', ${this.keyOf(row)}`;
+    const valuesOf = (row: string): string => `(${columns.map((column) => `${row}."${column}"`).join()})`;
+    const isChanged = this.#rule.columns ? ` AND ${valuesOf('OLD')} IS NOT ${valuesOf('NEW')}` : '';
+    return `
+      ${trigger} AFTER INSERT ON ${name} WHEN ${this.isCovered('NEW')} BEGIN ${note('NEW')}; END;
+      ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')} BEGIN ${note('OLD')}; END;
+      ${trigger}_update AFTER UPDATE ON ${name} WHEN (${this.isCovered('OLD')} OR ${this.isCovered('NEW')})${isChanged}
+        BEGIN ${note('NEW')}; ${note('OLD')} WHERE (${this.keyOf('OLD')}) <> (${this.keyOf('NEW')}); END;
+      ${note('t')} FROM ${name} t WHERE ${this.isCovered()};`;
+  }
+}
+
+/** The tables of one database that have checksums. */
+export class CoveredTables {
+  readonly rules: ChecksumRules;
+  readonly #database: Database;
+  readonly #described = new Map<string, CoveredTable>();
+
+  constructor(database: Database, rules: ChecksumRules) {
+    this.#database = database;
+    this.rules = rules;
+  }
+
+  /** Returns the tables whose triggers follow today's rules. */
+  names(): string[] {
+    const triggers = new Set(triggersOf(this.#database));
+    return Object.entries(this.rules).flatMap(([name, rule]) => (triggers.has(triggerNameOf(name, rule)) ? name : []));
+  }
+
+  get(name: string): CoveredTable {
+    let table = this.#described.get(name);
+    if (table === undefined)
+      this.#described.set(name, (table = new CoveredTable(this.#database, name, this.rules[name] ?? {})));
+    return table;
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Lists the rows of the core that `ChecksummedDatabase` covers. `test/unit/node/table-list.test.ts` says what protects
+ * each of the other tables.
+ */
+import { joined } from '../common/joined.ts';
+import { allRows, type ChecksumRules } from '../common/storage/row-checksums/covered-table.ts';
+import type { AnyFeature } from './feature.ts';
+
+/** A validating signer has these tables too. */
+export const CHANNEL_AND_WALLET_CHECKSUMS: ChecksumRules = {
+  // The column `row` has its own checksum, and changes with every payment.
+  channels: { columns: ['channel_index', 'peer', 'ended'] },
+  // An HTLC's other columns have their own checksum, or must name a state. The removal may have its only preimage.
+  htlcs: { where: '$.removal NOT NULL', columns: ['channel_index', 'direction', 'id_u64', 'removal'] },
+  ...allRows('migrations', 'channel_indexes', 'journal_checkpoints', 'htlc_onions', 'htlc_attributions'),
+  ...allRows('chain_tip', 'partial_block', 'missed_blocks', 'seen_commitments', 'missed_htlcs', 'reserve_feerate'),
+  ...allRows('sweeps', 'sweep_inputs', 'replaced_inputs', 'subsidies'),
+  ...allRows('wallet_state', 'wallet_scripts', 'wallet_transactions', 'wallet_inputs', 'wallet_outputs'),
+  ...allRows('wallet_parents', 'wallet_recorded', 'wallet_replaceable', 'wallet_reservations'),
+  ...allRows('wallet_chosen', 'wallet_frozen', 'wallet_spending_keys'),
+  ...allRows('wallet_cold_addresses', 'wallet_cold_outputs', 'wallet_cold_purposes'),
+};
+
+const CORE_CHECKSUMS: ChecksumRules = {
+  ...CHANNEL_AND_WALLET_CHECKSUMS,
+  payments: { where: '$.finished_ms IS NULL' },
+  payment_parts: { where: '$.outcome IS NULL' },
+  circuits: { where: '$.finished_ms IS NULL' },
+  // Anybody can create open invoices, so each is checked when it is read.
+  invoices: { where: "$.state IN ('open', 'collecting', 'held', 'settling')", lazy: "$.state = 'open'" },
+  payment_keys: { lazy: '1' },
+  payment_alternatives: { lazy: '1' },
+  ...allRows('invoice_parts', 'offers', 'payouts', 'tips', 'tokens', 'allowances'),
+  ...allRows('doubted_channels', 'contributions', 'forwarding_policies', 'older_fees', 'balance_steps'),
+  ...allRows('peers', 'peers_named', 'found_copies'),
+  ...allRows('towers', 'tower_sessions', 'tower_session_channels', 'tower_cursors', 'tower_gaps'),
+  ...allRows('signer_requests', 'signer_points'),
+  streams: { columns: ['channel_index', 'role', 'channel', 'ended', 'token'] },
+};
+
+export const checksumsOf = (features: Readonly<Record<string, AnyFeature>>): ChecksumRules =>
+  joined('table', [CORE_CHECKSUMS, ...Object.values(features).map(({ checksums = {} }) => checksums)]);
