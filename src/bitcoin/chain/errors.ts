@@ -84,6 +84,8 @@ export class BackendTooOldError extends RunnelError {
 
 /** Thrown when the node needs a block that the backend has deleted. */
 export class BlockPrunedError extends RunnelError {
+  readonly height: number;
+
   constructor(hash: string, height: number) {
     super(
       'chain_block_pruned',
@@ -92,6 +94,7 @@ export class BlockPrunedError extends RunnelError {
         'prune=)',
       { hash, height },
     );
+    this.height = height;
   }
 }
 
@@ -122,6 +125,9 @@ export const paysTooLittle = (reason: string): boolean => MINIMUM_REASONS.some((
  * "insufficient feerate" if the replacement does not improve the feerate diagram.
  */
 export const isOutbid = (reason: string): boolean => /insufficient fee(rate)?\b/.test(reason);
+
+/** Returns true if a signature or script was rejected. Unlike a missing input, this cannot change with the next block. */
+export const failsScript = (reason: string): boolean => /script-verify-flag/.test(reason);
 
 /** Thrown when the backend does not accept a transaction. `reason` is the backend's own text. */
 export class BroadcastRejectedError extends RunnelError {

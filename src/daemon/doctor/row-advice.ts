@@ -54,7 +54,7 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
     /^outside_fundings$/,
     'do not sign or broadcast its PSBT unless `runnel channels` shows that its channels are awaiting the funding transaction',
   ],
-  [/^(chain_tip|frozen_at|partial_block)$/, 'the node will not start again: close its channels before you stop it'],
+  [/^(chain_tip|partial_block)$/, 'the node will not start again: close its channels before you stop it'],
   [/^wallet_frozen$/, 'the UTXO may be spent: check `runnel utxos`, and freeze it again'],
   [/^wallet_chosen$/, 'a fee bump of the transaction may add other UTXOs'],
   [/^wallet_/, WALLET],

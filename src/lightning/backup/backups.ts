@@ -12,6 +12,7 @@ import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { inSlices } from '../../common/runtime/slices.ts';
 import type { ChainFeed } from '../chain/chain-feed.ts';
+import type { ChainFollower } from '../chain/chain-follower.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { announcedAddresses } from '../gossip/announced-addresses.ts';
@@ -55,6 +56,7 @@ export interface BackupsOptions {
   readonly file: BackupFile | undefined;
   readonly signer: Signer;
   readonly chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>;
+  readonly follower: Pick<ChainFollower, 'undoStaleBlocks'>;
   readonly chainName: string;
   readonly chainHash: Uint8Array;
   readonly clock: Clock;
@@ -342,7 +344,8 @@ export class Backups {
   }
 
   async #blockBefore(height: number): Promise<{ readonly height: number; readonly hash: string }> {
-    const { chain, feed } = this.#options;
+    const { chain, feed, follower } = this.#options;
+    await follower.undoStaleBlocks();
     const tip = await chain.tip();
     const before = Math.max(0, Math.min(height - 1, tip.height, feed.tip?.height ?? tip.height));
     try {

@@ -18,6 +18,7 @@ import type { Slots } from '../slots.ts';
 import type { Streams } from '../streams/streams.ts';
 import { channelsAffectedBy, isDeepEnough } from './affected-channels.ts';
 import { BlockWatch } from './block-watch.ts';
+import { isNews, isUndoing, MissedBlocks } from './missed-blocks.ts';
 import { PartialBlock } from './partial-block.ts';
 import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
 import { loadBlock, saveBlock } from './stored-block.ts';
@@ -43,6 +44,17 @@ export const chainMigrations: readonly Migration[] = [
       ALTER TABLE partial_block ADD COLUMN checksum INTEGER;
     `,
   },
+  {
+    name: 'a rescan for each channel',
+    sql: `
+      CREATE TABLE missed_blocks (
+        channel_index INTEGER PRIMARY KEY, height INTEGER NOT NULL, has_missed_reorg INTEGER NOT NULL
+      ) STRICT;
+      -- Earlier versions did not store which channel was frozen.
+      INSERT INTO missed_blocks SELECT channel_index, height, 0 FROM frozen_at, channels WHERE ended = 0;
+      DROP TABLE frozen_at;
+    `,
+  },
 ];
 
 /**
@@ -51,6 +63,7 @@ export const chainMigrations: readonly Migration[] = [
  * block, and the node resumes from there. Only a block that affects many channels takes several turns: see `prepare`.
  */
 export class ChainFeed {
+  readonly missed: MissedBlocks;
   readonly #database: Database;
   readonly #wallet: Wallet;
   readonly #slots: Pick<Slots, 'outsideCoins'>;
@@ -65,12 +78,6 @@ export class ChainFeed {
   #tip: BlockRef | undefined;
   #savedTip: BlockRef | undefined;
   #rewound: BlockRef | undefined;
-  /**
-   * The last block that was processed before an internal error froze a channel. The frozen channel may have missed the
-   * events of later blocks.
-   */
-  #frozenAt: BlockRef | undefined;
-  #savedFrozenAt: BlockRef | undefined;
 
   constructor(options: {
     database: Database;
@@ -89,8 +96,7 @@ export class ChainFeed {
     this.#database.migrate('chain', chainMigrations);
     this.#partial = new PartialBlock(this.#database);
     this.#savedTip = loadBlock(this.#database, 'chain_tip');
-    this.#frozenAt = loadBlock(this.#database, 'frozen_at');
-    this.#savedFrozenAt = this.#frozenAt;
+    this.missed = new MissedBlocks(this.#database);
     this.#tip = this.#savedTip;
   }
 
@@ -115,13 +121,8 @@ export class ChainFeed {
   /**
    * Returns the block after which the node resumes following the chain. On the first start, stores and returns `tip`.
    * Must be called within a turn.
-   *
-   * If a channel was frozen before the restart, it may have missed a chain event, such as the confirmation of a revoked
-   * commitment. We then rewind all channels to the last block before the freeze. Processing a block twice is harmless.
    */
   startAt(tip: BlockRef): BlockRef {
-    if (this.#frozenAt !== undefined) this.rewindTo(this.#frozenAt);
-    this.#frozenAt = undefined;
     return (this.#tip ??= tip);
   }
 
@@ -161,7 +162,7 @@ export class ChainFeed {
     // After a rewind, older blocks come first. They do not show whether the partial block is still in the chain.
     if (partial !== undefined && event.type === 'blockConnected' && height < partial.height) return true;
     if (partial !== undefined && partial.hash !== hash) {
-      this.#undo(partial.height, turn);
+      this.undo(this.#channels.all(), partial.height, turn);
       this.#partial.state = undefined;
       return false;
     }
@@ -181,7 +182,6 @@ export class ChainFeed {
   /** Applies a connected or disconnected block to the node's state. Must be called within a turn. */
   handle(event: ChainEvent, turn: Turn): void {
     this.#pending.push(event);
-    if (this.#channels.hasFrozen) this.#frozenAt ??= this.#savedTip;
     if (event.type === 'blockConnected') this.#connected(event.block, event.isBuried === true, turn);
     else this.#disconnected(event.block, event.below, turn);
   }
@@ -247,7 +247,7 @@ export class ChainFeed {
   persist(): void {
     this.#partial.persist();
     if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
-    if (this.#frozenAt !== this.#savedFrozenAt) saveBlock(this.#database, 'frozen_at', this.#frozenAt);
+    this.#noteMissed();
     for (const event of this.#pending) {
       this.#tellWallet(event);
       this.#slots.outsideCoins.handleChainEvent(event);
@@ -261,7 +261,6 @@ export class ChainFeed {
     this.#pending = [];
     this.#rewound = undefined;
     this.#savedTip = this.#tip;
-    this.#savedFrozenAt = this.#frozenAt;
   }
 
   reset(): void {
@@ -269,7 +268,14 @@ export class ChainFeed {
     this.#pending = [];
     this.#rewound = undefined;
     this.#tip = this.#savedTip;
-    this.#frozenAt = this.#savedFrozenAt;
+  }
+
+  #noteMissed(): void {
+    const height = Math.min(this.height, this.#savedTip?.height ?? 0);
+    if (this.#pending.some(({ type }) => type === 'blockDisconnected')) this.missed.revertTo(height);
+    for (const [channelIndex, event] of this.#channels.dropped) {
+      if (isNews(event)) this.missed.add({ channelIndex, height, hasMissedReorg: isUndoing(event) });
+    }
   }
 
   /**
@@ -319,12 +325,12 @@ export class ChainFeed {
   #disconnected({ height }: BlockRef, below: BlockRef, turn: Turn): void {
     this.#tip = below;
     this.#streams.revertTo(below.height);
-    this.#undo(height, turn);
+    this.undo(this.#channels.all(), height, turn);
   }
 
   /** Tells the channels that the block at `height` is gone. This changes nothing for a channel that never saw it. */
-  #undo(height: number, turn: Turn): void {
-    for (const channel of this.#channels.all()) {
+  undo(channels: Iterable<LiveChannel>, height: number, turn: Turn): void {
+    for (const channel of channels) {
       const { confirmation, fundingSpend } = channel.data;
       if (channel.lifecycle === 'closing') notify(channel, { type: 'blockDisconnected', height }, turn);
       // The order matters: first undo the spend of the funding output, and only then undo the confirmation of the

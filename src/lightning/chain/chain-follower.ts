@@ -3,17 +3,13 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { TurnDiscardedError, type Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
-import type { ChainFeed } from './chain-feed.ts';
+import { ChannelRescan, type ChannelRescanOptions } from './channel-rescan.ts';
 
-export interface ChainFollowerOptions {
+export interface ChainFollowerOptions extends ChannelRescanOptions {
   readonly chain: Chain;
-  /** The same backend as `chain`, but its calls are retried until they succeed (see `persistentChain`). */
-  readonly startChain: Pick<Chain, 'tip'>;
+  readonly startChain: Pick<Chain, 'tip' | 'blockAt'>;
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
-  readonly feed: ChainFeed;
-  /** See `Chain.follow`. */
-  readonly watchedScripts: () => readonly Uint8Array[] | undefined;
 }
 
 export interface BlockHandlers {
@@ -55,6 +51,7 @@ const SKIPPED_PER_TURN = 200;
  */
 export class ChainFollower {
   readonly #options: ChainFollowerOptions;
+  readonly #rescan: ChannelRescan;
   #stop: () => void = () => {};
   #isCurrent = false;
   #isStopped = false;
@@ -64,6 +61,7 @@ export class ChainFollower {
 
   constructor(options: ChainFollowerOptions) {
     this.#options = options;
+    this.#rescan = new ChannelRescan(options, (work) => this.#inLastingTurn(work));
   }
 
   /**
@@ -92,6 +90,25 @@ export class ChainFollower {
       };
       this.#stop = chain.follow(from, (event) => this.#take(event, handlers), end, caughtUp, watchedScripts);
     });
+    if (await this.#rescan.run()) handlers.onCurrent();
+  }
+
+  /**
+   * Undoes the blocks that a reorg has replaced while the node was down. Call this before `ChainFeed.rewindTo`, after which
+   * the node would not know that it had ever processed them.
+   */
+  async undoStaleBlocks(): Promise<void> {
+    const { chain, feed } = this.#options;
+    const from = feed.tip;
+    if (from === undefined || this.#isStopped) return;
+    await new Promise<void>((resolve, reject) => {
+      const take = async (event: ChainEvent): Promise<void> => {
+        if (event.type === 'blockConnected') return this.#stop();
+        await this.#process(event);
+      };
+      const stop = chain.follow(from, take, reject, resolve, () => []);
+      this.#stop = () => [stop(), resolve()];
+    }).finally(() => this.#stop());
   }
 
   /** True if we have processed every block that the backend has reported. */
@@ -113,6 +130,7 @@ export class ChainFollower {
   stop(): void {
     this.#isStopped = true;
     this.#stop();
+    this.#rescan.stop();
   }
 
   async #take(event: ChainEvent, handlers: BlockHandlers): Promise<void> {
@@ -124,14 +142,19 @@ export class ChainFollower {
       return;
     }
     if (this.#skipped.length > 0) await this.#takeSkipped(handlers);
+    await this.#process(event);
+    if (event.type === 'blockConnected') handlers.onBlock(event.block);
+    else handlers.onBlockGone(event.block);
+  }
+
+  async #process(event: ChainEvent): Promise<void> {
+    const { feed } = this.#options;
     const step = (turn: Turn): boolean => {
       const isLast = feed.prepare(event, turn);
       if (isLast) feed.handle(event, turn);
       return isLast;
     };
     for (let isDone = false; !isDone;) isDone = await this.#inLastingTurn(step);
-    if (event.type === 'blockConnected') handlers.onBlock(event.block);
-    else handlers.onBlockGone(event.block);
   }
 
   async #takeSkipped({ onBlockSkipped }: BlockHandlers): Promise<void> {

@@ -7,7 +7,7 @@ import { checkedText, ColumnsChecksum, type CheckedText } from '../../common/sto
 import type { Database } from '../../common/storage/database.ts';
 import { RowReader } from '../../common/storage/row-reader.ts';
 
-export const BLOCK_TABLES = ['chain_tip', 'frozen_at', 'partial_block'] as const;
+export const BLOCK_TABLES = ['chain_tip', 'partial_block'] as const;
 type Table = (typeof BLOCK_TABLES)[number];
 
 const CHECKSUM = new ColumnsChecksum(['height', 'bytes']);

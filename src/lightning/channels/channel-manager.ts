@@ -79,6 +79,8 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
    */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
+  /** The events that frozen channels have dropped in this turn. */
+  readonly dropped: [channelIndex: number, event: ExternalChannelEvent][] = [];
 
   constructor(options: ChannelManagerOptions) {
     super();
@@ -153,6 +155,11 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
 
   isFrozen(channelIndex: number): boolean {
     return this.#frozen.has(channelIndex);
+  }
+
+  /** Freezes a channel that has not connected to its peer yet. */
+  freeze(channelIndex: number, reason: string): void {
+    this.#frozen.set(channelIndex, reason);
   }
 
   /** Returns why a channel is frozen, and whether it is also halted. A halted channel no longer acts even on chain. */
@@ -248,7 +255,8 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
 
   handle({ channelIndex, event, bytes }: ChannelTurnEvent, turn: Turn): void {
     const channel = this.get(channelIndex);
-    if (channel === undefined || this.#halted.has(channelIndex)) return;
+    if (channel === undefined) return;
+    if (this.#halted.has(channelIndex)) return void this.dropped.push([channelIndex, event]);
     // A channel loaded from disk must receive `restored` exactly once, before any queued event.
     if (channel.isFromDisk) this.#step(channel, { type: 'restored' }, undefined, turn);
     if (event.type !== 'restored') this.#step(channel, event, bytes, turn);
@@ -280,6 +288,7 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
 
   committed(): void {
     this.#indexes.committed();
+    this.dropped.length = 0;
     this.#outbox.clear();
     const touched = [...this.#touched];
     this.#touched.clear();
@@ -307,6 +316,7 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     const { store } = this.#options;
     const outbox = this.#outbox;
     const { world } = outbox;
+    this.dropped.length = 0;
     const touched = [...this.#touched];
     this.#touched.clear();
     for (const [channel, before] of touched) {
@@ -369,7 +379,8 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     };
     const event = eventWhileFrozen(channel, given);
     if (event === undefined) return;
-    if (!succeeds(event.type, () => checkedSend(channel.copy(), event, undefined, clock.now(), world))) return;
+    if (!succeeds(event.type, () => checkedSend(channel.copy(), event, undefined, clock.now(), world)))
+      return void this.dropped.push([channel.index, event]);
     for (const { effect, bytes } of this.#send(channel, event, undefined))
       succeeds(effect.type, () => this.#outbox.put(channel, effect, bytes, turn));
   }

@@ -93,6 +93,7 @@ export function createChain(
     clock,
     dispatcher,
     feed,
+    channels,
     watchedScripts: watchedScripts({ wallet, channels, streams, slots }),
   });
   const lacksCarveOut = (): boolean => chainName !== 'regtest' || options.hasClusterMempool?.() === true;

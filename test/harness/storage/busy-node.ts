@@ -313,7 +313,7 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
   const paid = "FROM payments WHERE state = 'succeeded' ORDER BY rowid DESC LIMIT 1";
   const coin = 'FROM wallet_coins ORDER BY txid LIMIT 1';
   database.execute(`
-    INSERT INTO frozen_at SELECT ${tip};
+    INSERT INTO missed_blocks SELECT 99, height, 0 FROM chain_tip;
     INSERT INTO partial_block SELECT ${tip};
     INSERT INTO doubted_channels VALUES (99, 'crashed', 100);
     INSERT INTO subsidies SELECT txid || ':0', 500, 100 ${coin};

@@ -28,7 +28,8 @@ function setUp(stoppedAt: number | undefined, tip: number) {
       return () => {};
     },
   };
-  const feed: Pick<ChainFeed, 'tip' | 'startAt' | 'prepare' | 'handle'> = {
+  const feed: Pick<ChainFeed, 'tip' | 'startAt' | 'prepare' | 'handle' | 'missed'> = {
+    missed: { all: () => [] } as never,
     tip: stoppedAt === undefined ? undefined : at(stoppedAt),
     startAt: (now) => {
       const from = stoppedAt === undefined ? now : at(stoppedAt);
@@ -40,7 +41,8 @@ function setUp(stoppedAt: number | undefined, tip: number) {
   };
   const follower = new ChainFollower({
     chain: chain as Chain,
-    startChain: chain,
+    startChain: chain as Chain,
+    channels: {} as never,
     clock: new VirtualClock(),
     feed: feed as ChainFeed,
     watchedScripts: () => undefined,

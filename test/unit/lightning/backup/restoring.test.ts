@@ -72,6 +72,7 @@ function partsOf({ tip, list = [], known = [], nextIndex = 0, ...rest }: Fake = 
       widerGapNeeded: () => undefined,
       watchForRestore: (gap: number) => note(`gap ${gap}`),
     },
+    follower: { undoStaleBlocks: async () => {} },
     feed: { tip, rewindTo: ({ height }: Fake) => note(`rewind ${height}`) },
     peers: { suggestAddress: vi.fn(), connect: vi.fn(), isUp: () => true, disconnect: vi.fn() },
     dispatcher: { inTurn, run: inTurn },

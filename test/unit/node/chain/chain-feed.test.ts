@@ -247,6 +247,7 @@ describe('the place in the chain', () => {
     const follower = new ChainFollower({
       chain: rpcChain,
       startChain: rpcChain,
+      channels: bench.channels,
       clock,
       dispatcher: bench.dispatcher,
       feed: bench.feed,
