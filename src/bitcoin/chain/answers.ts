@@ -43,7 +43,7 @@ export const answers = {
    * A block's time, in seconds since 1970. It comes from `getblockchaininfo` for the tip, and from `getblockheader` for
    * any other block.
    */
-  blockTime: z.object({ time: z.number().int() }),
+  blockTime: z.object({ time: z.number().int(), blocks: heightSchema.optional(), headers: heightSchema.optional() }),
   networkInfo: z.object({ version: z.number().int(), subversion: z.string().optional() }),
   /** The response to `getdeploymentinfo`. Only Bitcoin Knots returns the `blake2b` field. */
   deployments: z.object({

@@ -15,6 +15,8 @@ export const OLDEST_TIP_MS = 120 * MINUTE_MS;
  * the longer `OLDEST_TIP_MS` applies.
  */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
+/** bitcoind learns of a block shortly before it has the block, and two blocks can come close together. */
+const MAX_MISSING_BLOCKS = 2;
 const POLL_INTERVAL_MS = MINUTE_MS;
 /**
  * The polling interval after the computer wakes from sleep. It is short because payments have to wait until the tip is
@@ -45,6 +47,8 @@ export class TipAge {
   #tipTimeMs: number;
   /** bitcoind's number of peers, or undefined while bitcoind does not respond. */
   #connections: number | undefined;
+  /** The number of blocks of which bitcoind has only the headers. */
+  #missingBlocks = 0;
   #said: string | undefined;
   #hasStarted = false;
   #isEager = false;
@@ -76,8 +80,9 @@ export class TipAge {
     void this.#poll();
   }
 
-  /** True if the tip is so old that we assume bitcoind has missed a block. */
+  /** True if bitcoind lacks several blocks, or if the tip is so old that we assume so. */
   get isOld(): boolean {
+    if (this.#missingBlocks > MAX_MISSING_BLOCKS) return true;
     const ageMs = this.#options.clock.now() - this.#tipTimeMs;
     return ageMs > (this.#isApart ? OLDEST_TIP_APART_MS : OLDEST_TIP_MS);
   }
@@ -89,10 +94,11 @@ export class TipAge {
   async #poll(): Promise<void> {
     const { rpc, onChange } = this.#options;
     try {
-      const { time } = await ask(rpc, answers.blockTime, 'getblockchaininfo');
+      const { time, blocks = 0, headers = 0 } = await ask(rpc, answers.blockTime, 'getblockchaininfo');
       const { connections } = await ask(rpc, answers.connections, 'getnetworkinfo');
       this.#tipTimeMs = time * 1_000;
       this.#connections = connections;
+      this.#missingBlocks = headers - blocks;
     } catch {
       // Do not report the error, since the chain follower already reports an unreachable backend. We go on checking the
       // age of the last known tip.
@@ -110,6 +116,7 @@ export class TipAge {
 
   #reason(): string {
     if (this.#connections === undefined) return 'bitcoind does not answer';
+    if (this.#missingBlocks > MAX_MISSING_BLOCKS) return `bitcoind is ${this.#missingBlocks} blocks behind its peers`;
     if (this.#connections === 0) return 'bitcoind is connected to no other node';
     return 'bitcoind has received no newer block from its peers';
   }

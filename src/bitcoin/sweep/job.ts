@@ -5,6 +5,7 @@ import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
+import type { Outpoint as WalletOutpoint } from '../wallet/records.ts';
 import { claimsWeight, forceCloseWeight, paddingBudgetSat, paddingSat } from './enforcement.ts';
 import {
   blocksLeft,
@@ -59,6 +60,8 @@ export interface Job {
    * - the sweep of an output so small that only dust would be left after the fee
    */
   readonly isFunded: boolean;
+  /** Sets of wallet UTXOs to leave out if the others can pay the fee, the best set first. See `SuspectUtxos`. */
+  readonly suspects?: readonly (readonly WalletOutpoint[])[];
 }
 
 /** The current block height and fee estimates. */

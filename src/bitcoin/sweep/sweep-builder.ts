@@ -17,6 +17,7 @@ import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
+import type { Outpoint } from '../wallet/records.ts';
 import type { ClaimSigner } from './claim-signer.ts';
 import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
@@ -74,7 +75,7 @@ export class SweepBuilder {
   build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
     const kept = job.isFunded ? this.#kept(job, replaced) : undefined;
-    const built = kept ? this.#funded(job, feeratePerKw, replaced, kept) : this.#paying(job, feeratePerKw, replaced);
+    const built = kept ? this.#avoiding(job, feeratePerKw, replaced, kept) : this.#paying(job, feeratePerKw, replaced);
     if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
     this.check(job, feeratePerKw, built, kept);
     const sighashes = inputSighashes(built.transaction);
@@ -117,6 +118,19 @@ export class SweepBuilder {
     return { transaction: claimTransaction(claims, [...paired, { script, amountSat: totalSat - feeSat }]), feeSat };
   }
 
+  /** Like `funded`, but leaves out the suspect UTXOs if the others can pay the fee. */
+  #avoiding(job: Job, feeratePerKw: number, replaced: Sweep | undefined, kept: KeptFunds): BuiltSweep {
+    for (const avoid of job.suspects ?? []) {
+      try {
+        const built = this.#funded(job, feeratePerKw, replaced, kept, avoid);
+        if (built.feeSat <= job.budgetSat) return built;
+      } catch (error) {
+        if (!(error instanceof WalletError)) throw error;
+      }
+    }
+    return this.#funded(job, feeratePerKw, replaced, kept, []);
+  }
+
   /**
    * Builds a transaction that pays its fee from wallet UTXOs. An RBF attempt reuses the UTXO of `replaced` if that UTXO
    * covers the new fee.
@@ -126,6 +140,7 @@ export class SweepBuilder {
     feeratePerKw: number,
     replaced: Sweep | undefined,
     kept: KeptFunds,
+    avoid: readonly Outpoint[],
     keep = replaced ? walletInputsOf(replaced) : [],
   ): BuiltSweep {
     const all = job.claims.map(({ claim }) => claim);
@@ -143,6 +158,7 @@ export class SweepBuilder {
       extraFeeSat: parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw),
       minFeeSat: minRbfFee(replaced),
       keep,
+      avoid,
       singlesSat: kept.singlesSat,
     });
     funded.transaction.version = claimVersion(all);
@@ -150,7 +166,7 @@ export class SweepBuilder {
     // If we reused the UTXOs of `replaced` and ended up with several wallet inputs, repeat the coin selection from
     // scratch. Fewer inputs may suffice, and each extra input uses up part of the fee budget. The extra weight also
     // makes it more expensive to beat the feerate of a tiny pinning transaction.
-    if (funded.utxos.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
+    if (funded.utxos.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, avoid, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.utxos.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });

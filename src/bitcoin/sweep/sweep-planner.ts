@@ -46,9 +46,17 @@ import {
 } from './job.ts';
 import { isBidding, refusalOf, type RejectionOf } from './refused-sweeps.ts';
 import { byPriority, hasPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './round.ts';
+import { SuspectUtxos } from './suspect-utxos.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
-import { outpointKey, type ChannelClaim, type RaisedFee, type Sweep, type SweepRequest } from './sweep.ts';
+import {
+  outpointKey,
+  walletInputsOf,
+  type ChannelClaim,
+  type RaisedFee,
+  type Sweep,
+  type SweepRequest,
+} from './sweep.ts';
 import type { UtxoSupply, Shortage } from './utxo-supply.ts';
 import { isEconomical, isOutpaid, isPenalty } from './worth.ts';
 
@@ -93,6 +101,7 @@ const mayBeLost = ({ claim }: ChannelClaim): boolean => claim.isContested || cla
 
 /** Decides which sweep transactions each `SweepRequest` needs. Builds, replaces and drops sweeps accordingly. */
 export class SweepPlanner {
+  readonly suspects: SuspectUtxos = new SuspectUtxos();
   readonly #options: SweepPlannerOptions;
   /** The claims that must not be batched, because their earlier batch was rejected. */
   readonly #apart = new Set<string>();
@@ -158,6 +167,7 @@ export class SweepPlanner {
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
     this.#divideBroken(claims);
+    this.suspects.keepOnly(claims);
     this.#options.emptyCloses?.advanceTo(height);
     book.settle((key, sweep) => isWanted(key, sweep, requested), height);
     const round = (this.#round = { ...requested, unaffordable: supply?.unaffordableAnchors(requested) });
@@ -191,6 +201,7 @@ export class SweepPlanner {
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
       yield* attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);
+    this.suspects.raiseAlarms(claims, this.#options.alarms);
   }
 
   /**
@@ -211,7 +222,7 @@ export class SweepPlanner {
     if (raising === undefined) return undefined;
     const { job, replaced } = raising;
     const { book, builder } = this.#options;
-    const built = book.dryRun(replaced, () => builder.build(job, feeratePerKw, replaced));
+    const built = book.dryRun(replaced, () => builder.build(this.suspects.markedIn(job), feeratePerKw, replaced));
     return { ...built, amountSat: worthSat(job) };
   }
 
@@ -252,12 +263,14 @@ export class SweepPlanner {
     const job = jobOfSweep(sweep, round);
     const refusal = refusalOf(job, this.#options.rejectionOf);
     if (refusal !== undefined) this.#since.refused(job, refusal, round.height);
+    const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
+    const isStuck = rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS;
+    const isInvalid = this.suspects.review(sweep, rejection, isStuck);
     const wasSuspended = book.isSuspended(sweep);
     if (wasSuspended && !this.#resume(sweep, job, round)) return this.#start(job, round);
-    const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
     if (rejection?.hasUtxoConflict === true && supply?.reclaimUtxo(sweep, job, round) === true) return;
-    if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
-      if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
+    if (isStuck || isInvalid) {
+      if (isStuck && sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
       book.drop(sweep);
       // `plan` handles such a sweep last, and would leave it out of this round. Its rejection would then be forgotten
       // before it could raise an alarm.
@@ -437,7 +450,7 @@ export class SweepPlanner {
       madeHeight: height,
     };
     const sweep = book.make(details, replaced, () => {
-      const built = builder.build(job, feeratePerKw, replaced);
+      const built = builder.build(this.suspects.markedIn(job), feeratePerKw, replaced);
       emptyCloses?.charge(job, built, height);
       return { ...built, feeratePerKw: effectiveFeerate(job, built.feeSat, built.transaction.weight()) };
     });

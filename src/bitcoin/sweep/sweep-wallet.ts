@@ -33,6 +33,8 @@ export interface FundsRequest {
   readonly minFeeSat?: (weight: number) => Sat;
   /** The UTXOs of the transaction being replaced. They are selected first if they are still free. */
   readonly keep: readonly Outpoint[];
+  /** These UTXOs are not selected. */
+  readonly avoid?: readonly Outpoint[];
   /**
    * After funding the transaction, the wallet must still have each of these amounts available in a single UTXO. The
    * transaction's change output may serve as such a UTXO.

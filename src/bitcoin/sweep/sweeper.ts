@@ -9,6 +9,7 @@ import type { Logger } from '../../common/logging.ts';
 import { inSlices } from '../../common/runtime/slices.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
+import { failsScript } from '../chain/errors.ts';
 import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
 import { EmptyCloses } from './empty-closes.ts';
 import { type FeeEstimates, feerateOf, minFeerate } from './fee-policy.ts';
@@ -16,9 +17,10 @@ import { FeeSource } from './fee-source.ts';
 import { FundingBumper } from './funding-bumper.ts';
 import { isUrgent } from './grouping.ts';
 import { parentFeerate, waitsForSplice } from './job.ts';
-import { freeRefused, type RejectionOf } from './refused-sweeps.ts';
-import { type Round, roundOf } from './round.ts';
+import { freeRefused, refusalOf, type RejectionOf } from './refused-sweeps.ts';
+import { jobOfSweep, type Round, roundOf } from './round.ts';
 import { StrategyChooser } from './strategy-chooser.ts';
+import type { UtxoChain } from './suspect-utxos.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
 import { type RaiseEstimate, SweepPlanner, type SweepPlannerOptions } from './sweep-planner.ts';
@@ -30,7 +32,7 @@ export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './swe
 export interface SweeperOptions
   extends SweepBuilderOptions, Pick<SweepPlannerOptions, 'lacksCarveOut'>, Pick<UtxoSupplyOptions, 'splitBudget'> {
   readonly database: Database;
-  readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw' | 'mempoolSpends'>;
+  readonly chain: BroadcastChain & UtxoChain & Pick<Chain, 'feeratePerKw'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   /** Runs the next slice of a long round. By default, the round continues at once. */
@@ -80,6 +82,7 @@ export class Sweeper {
   readonly #logger: Logger;
   readonly #schedule: (run: () => void) => void;
   readonly #chain: SweeperOptions['chain'];
+  readonly #wallet: SweeperOptions['wallet'];
   readonly #fees: FeeSource;
   readonly #book: SweepBook;
   readonly #planner: SweepPlanner;
@@ -110,6 +113,7 @@ export class Sweeper {
     this.#logger = logger;
     this.#schedule = schedule;
     this.#chain = chain;
+    this.#wallet = wallet;
     this.#fees = new FeeSource(chain, logger, () => wallet?.reserve.lastEstimatePerKw());
     this.#book = new SweepBook(database, wallet);
     this.#broadcaster = new Broadcaster(chain, logger);
@@ -287,11 +291,22 @@ export class Sweeper {
     if (!(await this.#offer(chosen, estimates))) return;
     if (this.#strategies.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
-    await freeRefused(this.#book, this.#chain, rejectionOf, roundOf(chosen, estimates)).catch((error: unknown) =>
+    const round = roundOf(chosen, estimates);
+    if (await this.#findsWrongUtxo(round, rejectionOf)) this.#next ??= request;
+    await freeRefused(this.#book, this.#chain, rejectionOf, round).catch((error: unknown) =>
       this.#logger.warn({ err: error }, 'the UTXOs of rejected transactions stay locked until the next round'),
     );
     await this.#fundingBumper?.pay(fundingBumps, height, estimates, () => this.#isStopped);
     this.#alarms.settle();
+  }
+
+  async #findsWrongUtxo(round: Round, rejectionOf: RejectionOf): Promise<boolean> {
+    const rejected = this.#book
+      .active()
+      .filter((sweep) => sweep.claimed.length > 0 && refusalOf(jobOfSweep(sweep, round), rejectionOf));
+    if (this.#wallet === undefined || rejected.length === 0) return false;
+    // The next round asks again.
+    return this.#planner.suspects.verify(rejected, this.#wallet, this.#chain, round.height).catch(() => false);
   }
 
   /**
@@ -364,9 +379,9 @@ export class Sweeper {
     const rejection = this.#planner.rejectionOf(name);
     if (rejection === undefined) return;
     const blocks = height - rejection.sinceHeight;
-    if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS)) return;
+    if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS) && !failsScript(rejection.reason)) return;
     const fate = rejection.kind === 'unrelayed' ? 'not been relayed' : 'been rejected';
-    const message = `a closed channel's transaction has ${fate} for ${blocks} blocks: ${rejection.reason}`;
+    const message = `a closed channel's transaction has ${fate}${blocks > 0 ? ` for ${blocks} blocks` : ''}: ${rejection.reason}`;
     this.#alarms.raise('broadcast_rejected', channelIndex, message);
   }
 }

@@ -33,12 +33,13 @@ export interface Shortage {
 /** The wallet UTXOs to add to a transaction. `weight` is an upper bound on the weight of the signed transaction. */
 export type AddedFunds = Selection & { readonly weight: number };
 
-/** Builds a transaction whose fee is paid from the UTXOs in `confirmed`: see `SweepWallet.addFunds`. */
+/** Builds a transaction whose fee is paid from the wallet's confirmed UTXOs: see `SweepWallet.addFunds`. */
 export function withFunds(
-  { lockTime, keep, singlesSat = [], ...shortage }: FundsRequest,
-  confirmed: readonly Utxo[],
+  { lockTime, keep, avoid = [], singlesSat = [], ...shortage }: FundsRequest,
+  all: readonly Utxo[],
   changeScript: () => Uint8Array,
 ): FundedInputs {
+  const confirmed = without(all, avoid);
   const kept = keep.flatMap(
     ({ txid, outputIndex }) => confirmed.find((utxo) => utxo.txid === txid && utxo.outputIndex === outputIndex) ?? [],
   );

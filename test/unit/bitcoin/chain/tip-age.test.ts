@@ -82,3 +82,15 @@ describe('the last block of a chain', () => {
     expect(tipAge.isOld).toBe(true);
   });
 });
+
+it.each([
+  [2, []],
+  [3, [expect.stringMatching(/bitcoind is 3 blocks behind its peers/)]],
+])('a fresh tip is judged by the %i further headers that bitcoind has', async (missing, expected) => {
+  const clock = new VirtualClock();
+  const info = { connections: 8, time: Math.floor(clock.now() / 1_000), blocks: 100, headers: 100 + missing };
+  const said: unknown[] = [];
+  const tipAge = new TipAge({ clock, rpc: { call: async () => info }, onChange: (problem) => said.push(problem) });
+  await tipAge.start();
+  expect([tipAge.isOld, said]).toEqual([expected.length > 0, expected]);
+});
