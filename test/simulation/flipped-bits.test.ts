@@ -6,11 +6,17 @@ import { beforeAll, expect, it } from 'vitest';
 // @module-tag long
 import { StorageError } from '../../src/common/storage/errors.ts';
 import { findingsOf } from '../../src/daemon/doctor/database-check.ts';
+import {
+  applyFlips,
+  columnsOf,
+  drawFlip,
+  tablesOf,
+  type Flip,
+} from '../../src/devnet/testing/hostile/faults/bit-flips.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { contract, methodNames, type MethodName } from '../../src/features/all/contract.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
 import { effort } from '../harness/effort.ts';
-import { applyFlips, columnsOf, drawFlip, tablesOf, type Flip } from '../harness/storage/bit-flips.ts';
 import { busyImage, meshFrom, type BusyImage, type BusyMesh } from '../harness/storage/busy-node.ts';
 
 const ROUNDS = effort({ usual: 1, thorough: 20 });

@@ -99,6 +99,7 @@ class Life {
       await this.#begin();
       await this.#live(left.filter(([, { kind }]) => kind !== 'sleep'));
       deeds.spare();
+      await this.#world.faults.end();
       if (!rollback.hasHappened) faults.push(...(await this.#waitForAlarms()));
       // A neighbour that has come back may have put money at stake again.
       if (!rollback.hasHappened && this.#world.suspense.isAtStake) await this.#live([]);
@@ -173,13 +174,23 @@ class Life {
         await this.#attempt(next[0] + 1, next[1]);
       }
       await world.runFor(BLOCK_MS);
+      await world.faults.afterBlock();
       if (block > MAX_BLOCKS) throw new Error(`money is still at stake after ${MAX_BLOCKS} blocks`);
       const isClosing = block < lastBlock && this.#isClosing;
+      const { blocksLeft } = world.faults;
       const isOpen =
-        isClosing || suspense.isAtStake || (this.#plan.isPlayedOut && block < MAX_HTLC_BLOCKS && suspense.hasHtlcs);
+        isClosing ||
+        blocksLeft > 0 ||
+        suspense.isAtStake ||
+        (this.#plan.isPlayedOut && block < MAX_HTLC_BLOCKS && suspense.hasHtlcs);
       if (!isOpen && !world.blocks.hasFavoured && left.every(([, move]) => isIdle(move))) return;
       block += await world.nextBlocks(
-        Math.min(isClosing ? 2 : Infinity, suspense.quietBlocks, (left[0]?.[1].block ?? Infinity) - block),
+        Math.min(
+          isClosing ? 2 : Infinity,
+          blocksLeft || Infinity,
+          suspense.quietBlocks,
+          (left[0]?.[1].block ?? Infinity) - block,
+        ),
       );
     }
   }
@@ -270,4 +281,4 @@ const isUnswept = ({ kind, outpoint, spend }: OutputRow): boolean =>
 
 /** A run does not go on for such a move if nothing is at stake before it. */
 const isIdle = ({ kind }: Move): boolean =>
-  WAITING.has(kind) || /^(offline|comeBack|spike|noEstimates|claim|cycle)$/.test(kind);
+  WAITING.has(kind) || /^(offline|comeBack|spike|noEstimates|claim|cycle|prune|reject)$/.test(kind);

@@ -88,6 +88,12 @@ export class Mover {
         return undefined;
       case 'reorg':
         return world.reorg(move);
+      case 'flipBit':
+      case 'freeze':
+      case 'prune':
+      case 'lag':
+      case 'reject':
+        return world.faults.do(move);
       case 'smallPayment':
         return world.checks.smallPayment();
       case 'appPay':
@@ -101,7 +107,7 @@ export class Mover {
     return undefined;
   }
 
-  #doAs(tactics: Tactics, move: Exclude<PeerAction, { kind: 'reorg' | 'appPay' }>): unknown {
+  #doAs(tactics: Tactics, move: Exclude<PeerAction, { kind: 'reorg' | 'appPay' | 'freeze' }>): unknown {
     const world = this.#world;
     const { payments, market, victim, note } = world;
     const { peer, splices } = tactics;

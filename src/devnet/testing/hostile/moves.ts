@@ -104,6 +104,10 @@ const request = {
 };
 const sale = { owner, payer, sat: z.union([oneOf('least', 'most', 'most'), sat]) };
 const cart = { owner, cart: oneOf(1, 2), sat };
+const table = drawnBy(z.string().regex(/^\w+$/), ({ random }) =>
+  random.pick(['wallet_outputs', 'wallet_transactions', 'channels', 'htlcs', 'circuits', 'invoices', 'sweeps']),
+);
+const bugs = [...updates, 'update_add_htlc', 'feeEstimate', 'fundingSpent', 'blockConnected'] as const;
 const OPENING = ['selling', 'buying', 'zeroConf', 'psbt', 'dual funding'] as const;
 const TRADING = [...OPENING, 'orders'] as const;
 
@@ -137,9 +141,26 @@ export const MOVES = [
   ),
   move('noEstimates', { blocks: whole(6, 200) }, 1),
   move('wait', { minutes }, 3),
-  move('reorg', { depth: oneOf<number>(1, 2, 3, 3, 4), peer, which: maybe(which, 40) }, 2),
+  move('reorg', { depth: oneOf<number>(1, 2, 3, 3, 4), peer, which: maybe(which, 40), isDown: flag(40) }, 3),
   move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
   move('rollback', { states: mostly(whole(1, 12), 1, 1, 2, 3), offline: maybe(peer, 60) }, 14, 'old database'),
+  // The victim's own faults. Without a `table`, all are equally likely. `draw` decides the column, the row and the bit.
+  move(
+    'flipBit',
+    {
+      table: maybe(table, 50),
+      column: maybe(z.string(), 0),
+      draw: drawnBy(z.int().min(0), ({ random }) => random.below(1e6)),
+    },
+    40,
+    'faults',
+  ),
+  // A bug strikes `at` an event or message of this type, and the owner restarts the node so many `blocks` later.
+  move('freeze', { peer, at: oneOf(...bugs), blocks: upTo(300, whole(0, 300, 300)) }, 16, 'faults'),
+  move('prune', {}, 8, 'faults'),
+  move('lag', { blocks: whole(1, 6, 6), lost: oneOf(0, 0, 1, 3) }, 8, 'faults'),
+  // The backend rejects `all` broadcasts for so many `blocks`, or for good those that spend one UTXO.
+  move('reject', { what: oneOf('all', 'script', 'missing'), blocks: whole(1, 8, 8) }, 12, 'faults'),
   // Honest neighbours pay a small amount, which must arrive whatever the others do.
   move('smallPayment', {}, 6),
   // The victim's owner.
@@ -223,7 +244,7 @@ export const isClosing = ({ kind }: { readonly kind: Kind }): boolean => /^(erro
 
 /** These moves only wait for the messages or transactions of later ones. */
 export const WAITING: ReadonlySet<Kind> = new Set([
-  ...(['stall', 'withhold', 'abort', 'join', 'restart', 'outage'] as const),
+  ...(['stall', 'withhold', 'abort', 'join', 'restart', 'outage', 'freeze'] as const),
   ...(['fallSilent', 'hideFunding', 'abortFunding', 'bribe', 'skim'] as const),
 ]);
 

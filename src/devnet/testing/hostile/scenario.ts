@@ -52,6 +52,11 @@ export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
     'crowd',
     'old database',
   ]),
+  'hostile-faults': drawn(
+    'The same, while the disk flips bits, bitcoind lags or rejects broadcasts, and a bug freezes a channel',
+    ['crowd'],
+    'faults',
+  ),
   'hostile-splices': drawn(
     'The same, with splices that peers stall, withhold and double-spend, amid reorgs and kills',
     [],

@@ -13,6 +13,7 @@ const [MAX_MOVES, MAX_TRIES] = [100, 20];
 /** These features are drawn more often than the others, since their runs are quick or they have many moves. */
 const USUAL_PERCENT: Partial<Record<Feature, number>> = {
   splices: 30,
+  faults: 25,
   crowd: 15,
   'old database': 12,
   selling: 10,
@@ -148,6 +149,7 @@ function blockFor(random: Seeded, { moves }: Sequence, near: Move | undefined, m
 const waitsInVain = ({ kind, features }: Entry, other: Entry): boolean =>
   WAITING.has(kind) &&
   kind !== 'restart' &&
+  kind !== 'freeze' &&
   features.length + other.features.length > 0 &&
   !features.some((feature) => other.features.includes(feature));
 

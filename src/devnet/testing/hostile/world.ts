@@ -5,6 +5,7 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Mesh } from '../simulated/mesh.ts';
 import { Blocks } from './blocks.ts';
 import { Chronicle } from './chronicle.ts';
+import { Faults } from './faults/faults.ts';
 import type { Opening } from './layouts.ts';
 import { FeeMarket } from './market.ts';
 import { CROWD, noEffects, type Action, type Effect, type Note } from './moves.ts';
@@ -40,6 +41,7 @@ export class World {
   readonly suspense: Suspense;
   readonly chronicle: Chronicle;
   readonly rollback: Rollback;
+  readonly faults: Faults;
   readonly weather: Weathers = new Weathers();
   readonly signals: Signals = new Signals();
   readonly checks: LiveChecks = new LiveChecks(this);
@@ -68,6 +70,7 @@ export class World {
     this.chronicle = new Chronicle(mesh, this.tactics);
     const rollsBack = plan.moves.some(({ kind }) => kind === 'rollback');
     this.rollback = new Rollback(this, rollsBack);
+    this.faults = new Faults(this);
   }
 
   readonly note: Note = (effect) => void (this.effects[effect] += 1);
@@ -177,10 +180,12 @@ export class World {
   }
 
   /** Replaces the last blocks by as many and one more. They have only what neighbours pay for, such as one commitment. */
-  async reorg({ depth, peer, which }: Action<'reorg'>): Promise<void> {
+  async reorg({ depth, peer, which, isDown }: Action<'reorg'>): Promise<void> {
     const { height } = this.blocks;
     const forkHeight = Math.max(height - depth, this.weather.firstHeight);
     this.watch();
+    this.faults.backend.catchUp();
+    if (isDown === true) await this.mesh.outcome(this.victim.self.stop());
     this.blocks.revertTo(forkHeight);
     if (forkHeight < height) this.note('reorg');
     this.deepestReorg = Math.max(this.deepestReorg, height - forkHeight);
@@ -188,7 +193,9 @@ export class World {
     for (const each of this.tactics) each.followChain();
     if (which !== undefined) for (const each of this.named(peer)) each.broadcast({ which, to: 'miner' });
     while (this.blocks.height <= height) this.#mine(() => undefined);
+    if (isDown === true) await this.victim.start();
     await this.mesh.everybodySees();
+    this.checks.confirmations();
   }
 
   /** The neighbours and the cheaters act before the market moves on. */

@@ -231,7 +231,7 @@ export class Mesh {
   async everybodySees(): Promise<void> {
     await this.until('all see the tip', () =>
       [...this.nodes, ...this.watchers].every(
-        (each) => !each.isUp || each.isChainAway || each.tipHash === this.chain.tipHash,
+        (each) => !each.isUp || each.isChainAway || each.isChainBehind || each.tipHash === this.chain.tipHash,
       ),
     );
   }

@@ -55,6 +55,10 @@ export abstract class MeshProgram<Running> {
   isFullNode = false;
   /** If true, the program's chain backend does not answer. */
   isChainAway = false;
+  /** If true, the program's chain backend lacks the latest blocks, so nobody waits for the program to see them. */
+  isChainBehind = false;
+  /** Returns the program's own view of the mesh's chain, for each process. */
+  backend: (rpc: ChainRpc) => ChainRpc = (rpc) => rpc;
   /** A dishonest program keeps a transaction from the mempool if this returns true, and takes it for broadcast. */
   keepsBack: (transaction: Transaction) => boolean = () => false;
   /** These are called when the present process ends, and are forgotten then. */
@@ -215,11 +219,6 @@ export abstract class MeshProgram<Running> {
 
   protected abstract launch(process: MeshProcess): Launched<Running>;
 
-  /** Returns the program's own view of the mesh's chain. */
-  protected backendOf(rpc: ChainRpc): ChainRpc {
-    return rpc;
-  }
-
   /** Called when a process ends. */
   protected ended(): void {}
 
@@ -289,7 +288,7 @@ export abstract class MeshProgram<Running> {
       onListening(true);
       return end;
     };
-    const rpc = process.rpc(this.#noted(this.backendOf(chain.rpc)));
+    const rpc = process.rpc(this.#noted(this.backend(chain.rpc)));
     return new RpcChain({
       rpc,
       clock,

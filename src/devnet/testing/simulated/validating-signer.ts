@@ -116,7 +116,7 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
     this.#recovery = recovery;
   }
 
-  protected override backendOf(rpc: ChainRpc): ChainRpc {
+  override backend = (rpc: ChainRpc): ChainRpc => {
     const { chain, clock } = this.world;
     let seen = { height: chain.height, timeMs: -Infinity };
     const lastHeight = (): number => {
@@ -132,7 +132,7 @@ export class MeshSigner extends MeshProgram<ValidatingSigner> {
         return isLast ? { ...(answer as object), nextblockhash: undefined } : answer;
       },
     };
-  }
+  };
 
   protected launch(process: MeshProcess): Launched<ValidatingSigner> {
     const surroundings = this.surroundings(process);

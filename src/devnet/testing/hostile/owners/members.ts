@@ -14,7 +14,7 @@ export type OwnerName = (typeof OWNERS)[number];
 const WITH_SHOP = ['selling', 'buying', 'zeroConf', 'psbt', 'streams', 'dual funding', 'offers'] as const;
 export const FEATURES = [
   ...WITH_SHOP,
-  ...(['splices', 'crowd', 'old database', 'cold', 'tower', 'orders', 'sales', 'apps', 'light'] as const),
+  ...(['splices', 'crowd', 'old database', 'cold', 'tower', 'orders', 'sales', 'apps', 'light', 'faults'] as const),
 ];
 export type Feature = (typeof FEATURES)[number];
 

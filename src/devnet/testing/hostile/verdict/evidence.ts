@@ -18,7 +18,10 @@ import type { LostHtlc } from './lost-htlcs.ts';
 import type { Row } from './rows.ts';
 
 /** One honest node is judged by these facts of a run. Only the victim has neighbours, and payments that they have seen. */
-export interface Evidence extends Pick<World, 'owners' | 'deeds' | 'blocks' | 'weather' | 'tactics' | 'deepestReorg'> {
+export interface Evidence extends Pick<
+  World,
+  'owners' | 'deeds' | 'blocks' | 'weather' | 'tactics' | 'deepestReorg' | 'faults'
+> {
   readonly owner: Owner;
   readonly chain: MeshChain;
   readonly holdings: Holdings;
@@ -28,7 +31,7 @@ export interface Evidence extends Pick<World, 'owners' | 'deeds' | 'blocks' | 'w
 }
 
 export async function evidenceOf(owner: Owner, world: World, isPlayedOut: boolean): Promise<Evidence> {
-  const { mesh, owners, deeds, blocks, weather, deepestReorg } = world;
+  const { mesh, owners, deeds, blocks, weather, deepestReorg, faults } = world;
   const statement = await statementOf(owner, mesh);
   const [tactics, payments] = owner === world.victim ? [world.tactics, world.payments.all] : [[], []];
   const holdings = new Holdings(owner, world);
@@ -43,6 +46,7 @@ export async function evidenceOf(owner: Owner, world: World, isPlayedOut: boolea
     holdings,
     tactics,
     deepestReorg,
+    faults,
     payments,
     isPlayedOut,
   };

@@ -60,6 +60,16 @@ export class LiveChecks {
       );
   }
 
+  /** Checks after a reorg that no wallet counts a UTXO as confirmed whose block is gone. */
+  confirmations(): void {
+    const { honest, mesh } = this.#world;
+    for (const { name, node } of honest.filter(({ self }) => self.isUp && self.tipHash === mesh.chain.tipHash)) {
+      const confirmed = node.wallet.listUnspent().filter(({ confirmations }) => confirmations > 0);
+      if (confirmed.some(({ txid }) => mesh.chain.embedded.state.locate(txid) === undefined))
+        this.faults.add(`${name} counts a UTXO as confirmed that a reorg has undone`);
+    }
+  }
+
   /** Lets an honest neighbour pay the victim, and then another honest neighbour through the victim. */
   async smallPayment(): Promise<void> {
     const { neighbours, payments, victim } = this.#world;
@@ -84,6 +94,7 @@ export class LiveChecks {
     const removal = (): string | undefined => world.payments.all[count]?.incoming?.removal;
     for (let left = SMALL.seconds; left > 0 && removal() === undefined; left--) await world.runFor(1_000);
     if (world.victim.node !== node || !peers.every(({ answers }) => answers)) return;
+    if (peers.some((peer) => node.channels.isFrozen(world.victimsEnd(peer)?.index ?? -1))) return;
     // An `update_fee` that was under way may have taken the payer's balance.
     if (removal() === undefined && peers[0]?.spendableMsat === 0n) return;
     // HTLCs of an earlier move may have arrived just before this payment.

@@ -4,6 +4,7 @@ import { formatOf } from '../../../../../machines/channel/opening/channel-type.t
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';
 import { keyOf } from '../blocks.ts';
+import { VICTIM } from '../layouts.ts';
 import type { Arrival, Load } from '../owners/owner.ts';
 import * as bounds from './bounds.ts';
 import { feeSat, type Format } from './bounds.ts';
@@ -109,7 +110,7 @@ export function lostHtlc(
   amountSat: Sat,
   indexes: readonly number[],
 ): Omit<Loss, 'what'> {
-  const { owner, statement, holdings, weather, tactics, deepestReorg } = evidence;
+  const { owner, statement, holdings, weather, tactics, deepestReorg, faults } = evidence;
   const arrival = owner.arrivals.get(hash);
   if (arrival === undefined) return { amountSat, row: undefined };
   const all = statement.channels.flatMap(({ data }) => {
@@ -130,6 +131,7 @@ export function lostHtlc(
   const amounts = (height: number, isCommitted: boolean): Sat[] =>
     holdings
       .coinsAt(height)
+      .filter((coin) => keyOf(coin) !== faults.backend.refusedUtxo)
       .flatMap((coin) => (owner.hadCommitted(coin, height) === isCommitted ? coin.amountSat : []));
   const isMisled = evidence.deeds.isTowerGarbled && indexes.some((index) => owner.stale.has(index));
   const tacticsOf = ({ remoteNodeId }: ChannelData): Evidence['tactics'][number] | undefined =>
@@ -144,7 +146,8 @@ export function lostHtlc(
       return tacticsOf(data)?.obstacles.get(height);
     });
     return {
-      askedPerKw: weather.at(height).askedPerKw,
+      askedPerKw:
+        owner.name === VICTIM && faults.hinderedHeights.has(height) ? Infinity : weather.at(height).askedPerKw,
       utxosSat: amounts(height - 1, false),
       committedSat: amounts(height - 1, true),
       fundingWeight: unfunded.reduce((sum, { data }) => sum + (holdings.fundingOf(data)?.weight ?? 0), 0),

@@ -1,6 +1,6 @@
 /** Flips single bits in the values of a database, as a faulty disk or memory would. */
-import type { Database } from '../../../src/common/storage/database.ts';
-import type { Seeded } from '../../../src/devnet/testing/seeded.ts';
+import type { Database } from '../../../../common/storage/database.ts';
+import type { Seeded } from '../../seeded.ts';
 
 export interface Flip {
   readonly table: string;
@@ -22,11 +22,15 @@ export const tablesOf = (database: Database): string[] =>
 export const columnsOf = (database: Database, table: string): string[] =>
   namesOf(database, 'SELECT name FROM pragma_table_info(?)', table);
 
+/** A text is written in hex, since it may contain a question mark, which `Database` takes for a parameter. */
+const literalOf = (column: string): string =>
+  `iif(typeof(${column}) = 'text', 'CAST(' || quote(CAST(${column} AS BLOB)) || ' AS text)', quote(${column}))`;
+
 /** Draws a row and a bit. Returns undefined if no row has a value in this column. */
 export function drawFlip(database: Database, random: Seeded, table: string, column: string): Flip | undefined {
   const hasRowid = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
   const key = hasRowid ? ['rowid'] : namesOf(database, 'SELECT name FROM pragma_table_info(?) WHERE pk', table);
-  const where = key.map((name) => `'${name} = ' || quote(${name})`).join(" || ' AND ' || ");
+  const where = key.map((name) => `'${name} = ' || ${literalOf(name)}`).join(" || ' AND ' || ");
   const row = random.pickIfAny(
     database.all<{ place: string; type: string; text: string; bytes: Uint8Array }>(
       `SELECT ${where} AS place, typeof("${column}") AS type, quote("${column}") AS text,
@@ -46,7 +50,7 @@ export function drawFlip(database: Database, random: Seeded, table: string, colu
 function flipBytes(random: Seeded, { type, bytes }: { type: string; bytes: Uint8Array }): [number, string] {
   const bit = random.below(8 * bytes.length);
   const flipped = Buffer.from(bytes);
-  flipped[bit >> 3]! ^= 1 << (bit & 7);
+  flipped.writeUInt8(flipped.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
   return [bit, `CAST(x'${flipped.toString('hex')}' AS ${type})`];
 }
 
@@ -66,21 +70,21 @@ function flipNumber(random: Seeded, type: string, text: string, isRowid: boolean
 
 /**
  * Changes the values without triggers and foreign keys, which a flipped bit bypasses too. It leaves out a flip that
- * would break a CHECK or UNIQUE constraint, since SQLite's integrity check finds such a flip at startup.
+ * would break a CHECK or UNIQUE constraint, since SQLite's integrity check finds such a flip at startup. Returns
+ * the number of flips that it has made.
  */
-export function applyFlips(database: Database, flips: readonly Flip[]): void {
-  const triggers = database.all<{ name: string; sql: string }>("SELECT * FROM sqlite_schema WHERE type = 'trigger'");
-  database.transaction(() =>
-    database.execute(
-      [
-        'PRAGMA defer_foreign_keys = ON',
-        ...triggers.map(({ name }) => `DROP TRIGGER ${name}`),
-        ...flips.map(
-          ({ table, column, value, where }) => `UPDATE OR IGNORE ${table} SET "${column}" = ${value} WHERE ${where}`,
-        ),
-        ...triggers.map(({ sql }) => sql),
-        'PRAGMA defer_foreign_keys = OFF',
-      ].join(';\n'),
-    ),
-  );
+export function applyFlips(database: Database, flips: readonly Flip[]): number {
+  const tables = new Set(flips.map(({ table }) => table));
+  const triggers = database
+    .all<{ name: string; tbl_name: string; sql: string }>("SELECT * FROM sqlite_schema WHERE type = 'trigger'")
+    .filter((trigger) => tables.has(trigger.tbl_name));
+  return database.transaction(() => {
+    database.execute(`PRAGMA defer_foreign_keys = ON; ${triggers.map(({ name }) => `DROP TRIGGER ${name};`).join('')}`);
+    const made = flips.filter(
+      ({ table, column, value, where }) =>
+        database.run(`UPDATE OR IGNORE ${table} SET "${column}" = ${value} WHERE ${where}`).changes > 0,
+    );
+    database.execute(`${triggers.map(({ sql }) => `${sql};`).join('')} PRAGMA defer_foreign_keys = OFF`);
+    return made.length;
+  });
 }

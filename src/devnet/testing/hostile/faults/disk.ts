@@ -1,0 +1,76 @@
+/** Flips a bit in the victim's database, and checks that an alarm names it. */
+import { checkTables } from '../../../../adapters/sqlite/background-check.ts';
+import { atOnce } from '../../../../common/runtime/slices.ts';
+import { ROW_CHECKS } from '../../../../daemon/doctor/row-checks.ts';
+import { Seeded } from '../../seeded.ts';
+import type { Action } from '../moves.ts';
+import type { World } from '../world.ts';
+import { applyFlips, columnsOf, drawFlip, tablesOf, type Flip } from './bit-flips.ts';
+import { RECORDS } from './records.ts';
+
+export class FaultyDisk {
+  /** True if the flip has changed only a record. The node's ledger and events may then be wrong, but not its funds. */
+  hasDamagedRecord = false;
+  readonly #world: World;
+  #flip: Flip | undefined;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  async flip(move: Action<'flipBit'>): Promise<void> {
+    const { victim, mesh, note, rollback } = this.#world;
+    const { database } = victim.self;
+    if (this.#flip !== undefined || rollback.hasHappened) return;
+    await mesh.outcome(victim.self.stop());
+    const flip = this.#draw(move);
+    if (flip !== undefined) {
+      const { where = '1', columns = [flip.column] } = RECORDS[flip.table] ?? { where: '0' };
+      const isRecord = database.get(`SELECT 1 FROM ${flip.table} WHERE ${flip.where} AND ${where}`) !== undefined;
+      this.hasDamagedRecord = isRecord && columns.includes(flip.column);
+      mesh.trace(() => `the disk of ${victim.name} flips ${flip.name}`);
+      if (applyFlips(database, [flip]) > 0) this.#flip = flip;
+    }
+    await victim.start().catch((error: unknown) => {
+      if (!victim.self.isUp) mesh.world.problem(`${victim.name} does not start with ${flip?.name}: ${String(error)}`);
+      throw error;
+    });
+    if (this.#flip === undefined) return;
+    note('flipBit');
+    if (!this.hasDamagedRecord) this.#expectAlarm(this.#flip);
+  }
+
+  #draw({ draw, ...wanted }: Action<'flipBit'>): Flip | undefined {
+    const random = new Seeded(`flip ${draw}`);
+    const { database } = this.#world.victim.self;
+    const tables = tablesOf(database).filter((table) => database.get(`SELECT 1 FROM ${table}`) !== undefined);
+    const table = tables.find((each) => each === wanted.table) ?? random.pick(tables);
+    const columns = random.shuffled(columnsOf(database, table));
+    for (const column of [...columns.filter((each) => each === wanted.column), ...columns]) {
+      const flip = drawFlip(database, random, table, column);
+      if (flip !== undefined) return flip;
+    }
+    return undefined;
+  }
+
+  /** A row that the start does not read has until the daemon's background check, which is run here without its pauses. */
+  #expectAlarm({ table, name }: Flip): void {
+    const { victim, checks } = this.#world;
+    const { database, alarms } = victim.node;
+    const isNamed = (): boolean =>
+      alarms
+        .list()
+        .some(({ code, message }) => code === 'storage_repaired' || (code === 'rows_damaged' && names(message, table)));
+    if (!isNamed()) {
+      atOnce(database.check({ withLazy: true }));
+      Array.from(checkTables(database, {}, () => {}, { readers: ROW_CHECKS, withIndexes: false }));
+    }
+    if (!isNamed()) checks.faults.add(`no alarm of ${victim.name} names the flipped bit in ${name}`);
+  }
+}
+
+/** A damaged checksum is reported under the row that it belongs to, an HTLC under its channel, and a search under its payment. */
+const names = (message: string, table: string): boolean =>
+  table === 'row_checksums' ||
+  message.includes(table.replace(/^htlc.*/, 'channels').replace('payment_searches', 'payments')) ||
+  message.includes(table);

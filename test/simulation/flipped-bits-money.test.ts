@@ -1,0 +1,71 @@
+/** Flips a bit in each column while HTLCs are contested, under the search's verdict on money and alarms. */
+// @module-tag long
+import { expect, it } from 'vitest';
+import { columnsOf, tablesOf } from '../../src/devnet/testing/hostile/faults/bit-flips.ts';
+import { playLife } from '../../src/devnet/testing/hostile/life.ts';
+import { sequenceSchema } from '../../src/devnet/testing/hostile/sequence.ts';
+import type { World } from '../../src/devnet/testing/hostile/world.ts';
+import { Seeded } from '../../src/devnet/testing/seeded.ts';
+import { effort } from '../harness/effort.ts';
+
+/** CI tries one in so many of the columns. */
+const STEP = effort({ usual: 8, thorough: 1 });
+const DRAW = Number(process.env['RUNNEL_PROPERTY_SEED'] ?? 1);
+
+/** Alice ignores a preimage, and Dave claims a forward on chain at the last moment. Bob's own payment waits. */
+const MOVES = [
+  { block: 0, kind: 'receive', from: 'dave', sat: 20_000, count: 1, expiry: 28 },
+  {
+    block: 0,
+    kind: 'forward',
+    from: 'carol',
+    to: 'dave',
+    sat: 150_000,
+    count: 1,
+    expiry: 14,
+    answer: 'withhold',
+    after: 1,
+  },
+  { block: 0, kind: 'send', to: 'carol', sat: 30_000, answer: 'fulfill', after: 12 },
+  { block: 0, kind: 'stall', peer: 'alice', way: 'in', at: 'update_fulfill_htlc', passed: 0 },
+  { block: 0, kind: 'receive', from: 'alice', sat: 100_000, count: 1, expiry: 24 },
+];
+
+const SHORT_LIVED = /^(htlc|sweep|invoice_parts|payment_searches|seen_commitments|replaced_inputs)/;
+
+function play(more: readonly object[], afterwards?: (world: World) => Promise<string[]>) {
+  const moves = [...MOVES, ...more].map((move) => ({ ...move, pauseMs: 1_000 }));
+  const sequence = { seed: 1, layout: 5, dishonest: ['alice', 'dave'], coinsSat: [500_000, 3_000_000, 3_000_000] };
+  const climate = { usualPerKw: 2_500, floorPercent: 0 };
+  return playLife(
+    sequenceSchema.parse({ ...sequence, isChangeUnconfirmed: false, climate, isPlayedOut: false, moves }),
+    {},
+    afterwards,
+  );
+}
+
+it.each([
+  ['while the channels are open', 1],
+  ['while the first commitment waits for a block', 6],
+  ['while HTLCs are claimed on chain', 17],
+])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block) => {
+  const tried = new Set<string>();
+  const faults: string[] = [];
+  // The run without a flip shows which tables have rows, apart from those that are empty again by its end.
+  const columns: { table: string; column: string }[] = [];
+  const control = await play([], async ({ victim: { self } }) => {
+    const hasRows = (table: string) => self.database.get(`SELECT 1 FROM ${table}`) !== undefined;
+    for (const table of tablesOf(self.database).filter((each) => hasRows(each) || SHORT_LIVED.test(each)))
+      for (const column of columnsOf(self.database, table)) columns.push({ table, column });
+    return [];
+  });
+  expect(control.faults, control.story).toEqual([]);
+  for (const flip of new Seeded(`${DRAW} ${block}`).shuffled(columns).filter((_each, place) => place % STEP === 0)) {
+    const outcome = await play([{ block, kind: 'flipBit', draw: DRAW, ...flip }]);
+    if (outcome.effects?.flipBit === 1) tried.add(flip.table);
+    faults.push(...outcome.faults.map((fault) => `${flip.table}.${flip.column}: ${fault}`));
+    faults.push(...(outcome.tolerated ?? []).map((row) => `${flip.table}.${flip.column}: a loss of the kind ${row}`));
+  }
+  expect(faults).toEqual([]);
+  expect(tried.size).toBeGreaterThan(10);
+});
