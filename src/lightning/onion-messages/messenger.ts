@@ -97,13 +97,19 @@ export class Messenger {
   }
 
   /** Answers a message. If its path hid this node, so does the answer, unless `mayConnect` is true. */
-  async reply({ replyPath, hiddenBehind }: Received, content: Content, options: SendOptions = {}): Promise<Sent> {
+  async reply(message: Received, content: Content, options: SendOptions = {}): Promise<Sent> {
+    const { replyPath, hiddenBehind, broughtBy } = message;
     if (replyPath === undefined) throw new OnionMessageError('message_no_reply_path', 'the message has no reply path');
     const spend = (work: number): void => {
       if (this.#answerRate.take(String(content.type), work)) return;
       throw new OnionMessageError('message_too_many', 'this node has answered too many messages just now');
     };
-    return this.send(replyPath, content, { spend, ...(options.mayConnect !== true && { hiddenBehind }), ...options });
+    return this.send(replyPath, content, {
+      spend,
+      broughtBy,
+      ...(options.mayConnect !== true && { hiddenBehind }),
+      ...options,
+    });
   }
 
   /** Names the function that gets the messages with one type of content. It must check their `purpose`. */
@@ -132,8 +138,8 @@ export class Messenger {
     // BOLT 4, "Route Blinding": a path id that this node did not make may be a probe for who is behind a path.
     if (content === undefined || (pathId !== undefined && meaning === undefined)) return;
     const before = meaning?.beginsHere === true ? this.#options.around.self : from;
-    const hiddenBehind = meaning?.isHiding === true ? before : undefined;
-    this.#deliver({ content, purpose: meaning?.purpose, replyPath, hiddenBehind }).catch((error: unknown) => {
+    const origin = meaning?.isHiding === true ? { hiddenBehind: before } : { hiddenBehind: undefined, broughtBy: from };
+    this.#deliver({ content, purpose: meaning?.purpose, replyPath, ...origin }).catch((error: unknown) => {
       const { logger } = this.#options;
       // A stranger can cause the first kind at will, with a reply path that leads nowhere.
       if (error instanceof OnionMessageError || this.#stopping.signal.aborted)

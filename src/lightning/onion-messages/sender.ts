@@ -68,8 +68,11 @@ export class Sender {
     // later try may go straight to that first node, which is not the recipient.
     const staysAround = mustHide || (hide && rest.hops.length === 1);
     const avoidsDirect = before.some(({ hops }) => staysAround || hops.length === 0);
+    // The target may drop whatever comes over the connection, so a route gets its turn again after such a try.
+    const routed = before.findLast(({ hops: [first] }) => first !== undefined && around.isConnected(first));
     const hops =
       this.#hopsTo(target, { ...options, hide }, before, avoidsDirect) ??
+      (last?.hops.length === 0 ? routed?.hops : undefined) ??
       (hide || !mayConnect ? last?.hops : undefined);
     if (mustHide && (hops === undefined || hops.length === 0)) {
       const message = `no path for onion messages leads to ${target} through other nodes, so the sender would be revealed`;
@@ -114,11 +117,12 @@ export class Sender {
 
   /**
    * Searches from the peers with channels first. Other peers allow this node fewer messages or none, and may be gone
-   * before an answer comes.
+   * before an answer comes. That holds for the target too: BOLT 4, "The `onion_message` Message", asks a node to accept
+   * messages from peers without a channel, but lnd silently drops them, and its features do not say so.
    */
   #hopsTo(
     target: NodeId,
-    { hide = false, hiddenBehind, spend }: SendOptions,
+    { hide = false, hiddenBehind, broughtBy, spend }: SendOptions,
     before: readonly Way[],
     avoidsDirect: boolean,
   ): NodeId[] | undefined {
@@ -132,18 +136,21 @@ export class Sender {
       around.isConnected(peer) && around.acceptsOurs(peer) && isSafe(peer) && !(avoidsDirect && peer === target);
     const [high = 0, low = 0] = randomBytes(2);
     const from = (peers: readonly NodeId[]): NodeId[] | undefined => {
-      if (hide || !peers.includes(target)) spend?.(SEARCH_WORK);
+      if (peers.length === 0) return undefined;
+      spend?.(SEARCH_WORK);
       return findWay({ graph, target, peers: new Set(peers), mayPass, hide, chance: high * 256 + low });
     };
-    if (!hide && mayBegin(target)) return [];
+    const mayGoDirect = !hide && mayBegin(target);
+    // Without a channel, the connection comes first only if a route has failed, or if the target itself has used it.
+    if (mayGoDirect && (hasChannel(target) || before.length > 0 || target === broughtBy)) return [];
     // An answer leaves by the peer that brought the message. The shortest way to a reply path may lead through its maker,
     // and lnd sends no message back where it came from.
-    const back =
-      hiddenBehind !== undefined && !mayBegin(target) && mayBegin(hiddenBehind) ? from([hiddenBehind]) : undefined;
+    const goesBack = hiddenBehind !== undefined && hasChannel(hiddenBehind) && mayBegin(hiddenBehind);
+    const back = goesBack && !mayBegin(target) ? from([hiddenBehind]) : undefined;
     if (back !== undefined) return back;
     const all = around.peers().filter(mayBegin);
-    const sure = all.filter((peer) => hasChannel(peer) || peer === target);
-    const hops = from(sure);
+    const sure = all.filter((peer) => hasChannel(peer));
+    const hops = from(sure) ?? (mayGoDirect ? [] : undefined);
     const isGood = hops !== undefined && (!hide || hops.length > 0);
     const best = isGood || sure.length === all.length ? hops : from(all);
     // eclair demands a channel only for messages that it is to pass on, so a link to the target is a last resort.

@@ -28,6 +28,8 @@ export interface SendOptions {
    * whoever chose the reply path must not learn from its arrival who answers.
    */
   readonly hiddenBehind?: NodeId | undefined;
+  /** The message answers one that had this `broughtBy`. */
+  readonly broughtBy?: NodeId | undefined;
   /** Hears of work before it is done, in the unit of `ANSWER_RATE`, and throws `OnionMessageError` to refuse it. */
   readonly spend?: (work: number) => void;
 }
@@ -50,4 +52,6 @@ export interface Received {
    * that begins at this node, so the field then names this node.
    */
   readonly hiddenBehind?: NodeId | undefined;
+  /** The peer that brought the message, if it came over no such path. That peer chose the connection, not this node. */
+  readonly broughtBy?: NodeId | undefined;
 }

@@ -14,6 +14,7 @@ import {
   MAX_DUMMY_HOPS,
   MAX_WAITING_BYTES,
 } from '../../../../src/lightning/onion-messages/limits.ts';
+import { Surroundings } from '../../../../src/lightning/onion-messages/surroundings.ts';
 import type { Content, Destination, Received, SendOptions } from '../../../../src/lightning/onion-messages/types.ts';
 import { meshOf, namesOf } from '../../../harness/messages/message-mesh.ts';
 
@@ -95,6 +96,83 @@ describe('a node with option_onion_messages_only_channels', () => {
     restrict('a', 'c');
     expect(await send('a', id('c'), 'hello')).toEqual({ hops: 'b', connected: false });
     await mesh.outcome(node('a').peers.disconnect(id('c'), 'the test is over'));
+  });
+});
+
+describe('a peer without a channel', () => {
+  /** Connects two nodes for one test. Like lnd, the second may drop the onion messages of the first. */
+  async function connect(from: string, to: string, { drops = true } = {}): Promise<void> {
+    await mesh.outcome(mesh.connect(mesh.named(from), mesh.named(to)));
+    await mesh.runFor(500);
+    mesh.named(from).loses = (type, peer) => drops && type === 'onion_message' && peer === id(to);
+    onTestFinished(() => mesh.outcome(node(from).peers.disconnect(id(to), 'the test is over')));
+  }
+  const reply = async (from: string, message: Received, replyPath: BlindedPath) => {
+    const { hops } = await mesh.outcome(node(from).messenger.reply({ ...message, replyPath }, note('yes')));
+    await mesh.runFor(500);
+    return namesOf(mesh, hops);
+  };
+
+  it('is reached along channels at the first try, as the recipient or as the introduction node', async () => {
+    await connect('a', 'c');
+    expect(await send('a', id('c'), 'one')).toEqual({ hops: 'b', connected: false });
+    expect(await send('a', node('p').messenger.pathsToSelf(PURPOSE)[0]!, 'two')).toMatchObject({ hops: 'b' });
+    expect(texts()).toEqual(['c: one', 'p: two']);
+  });
+
+  it('gets the message over the connection if there is no route', async () => {
+    await connect('a', 's', { drops: false });
+    expect(await ask('a', [id('s')], { mayConnect: false })).toMatchObject({ answer: 's here', hops: '' });
+    expect(await ask('s', [id('a')], { mayConnect: false })).toMatchObject({ answer: 'a here', hops: '' });
+  });
+
+  it('gets the second try over the connection, and answers over it', async () => {
+    await connect('a', 'c', { drops: false });
+    mesh.named('b').loses = (type) => type === 'onion_message';
+    expect(await ask('a', [id('c')])).toMatchObject({ answer: 'c here', hops: '' });
+  });
+
+  it('is tried along the only route again once the connection has brought no answer', async () => {
+    await connect('p', 'b');
+    let losses = 1;
+    mesh.named('c').loses = (type) => type === 'onion_message' && losses-- > 0;
+    expect(await ask('p', [id('b')])).toMatchObject({ answer: 'b here', hops: 'c' });
+  });
+
+  it('is tried over the connection again if the only route has lost its first peer', async () => {
+    await connect('p', 'b');
+    mesh.named('c').loses = (type) => type === 'onion_message';
+    const hand = vi.spyOn(Surroundings.prototype, 'hand');
+    onTestFinished(() => hand.mockRestore());
+    const asked = node('p').messenger.ask([id('b')], note('?'), { accept: () => true });
+    await mesh.runFor(15_000);
+    mesh.cut(mesh.named('p'), mesh.named('c'));
+    await mesh.outcome(asked);
+    mesh.mend();
+    expect(hand.mock.calls.filter(([to]) => to === id('b'))).toHaveLength(3);
+  });
+
+  it('gets a reply along channels if the reply path begins there', async () => {
+    await connect('a', 'c');
+    await send('b', id('a'), 'question');
+    expect(await reply('a', heard[0]!, pathOf(['c', next('p')], ['p', {}]))).toBe('b');
+    expect(texts()).toEqual(['a: question', 'p: yes']);
+  });
+
+  it('begins no reply to a message that it forwarded, if a channel can', async () => {
+    await connect('s', 'c', { drops: false });
+    await mesh.until('s knows the graph', () => node('s').messenger.pathsToSelf(PURPOSE)[0]!.hops.length === 2);
+    await connect('a', 'c');
+    await send('b', node('s').messenger.pathsToSelf(PURPOSE)[0]!, 'over c');
+    expect(heard).toMatchObject([{ by: 's', hiddenBehind: id('c') }]);
+    const forwarded = heard[0]!;
+    expect(await reply('a', forwarded, pathOf(['c', next('p')], ['p', {}]))).toBe('b');
+    expect(await reply('a', forwarded, pathOf(['d', {}]))).toBe('e');
+    expect(await reply('s', forwarded, pathOf(['d', {}]))).toBe('c');
+    expect(texts()).toEqual(['s: over c', 'p: yes', 'd: yes', 'd: yes']);
+    // A node without channels has nothing to search, so its replies count for little.
+    for (let count = 0; count < 40; count++)
+      await node('s').messenger.reply({ ...forwarded, replyPath: pathOf(['c', {}]) }, note('', 1_005n));
   });
 });
 
@@ -205,7 +283,13 @@ describe('a blinded path', () => {
 
     await mesh.outcome(mesh.connect(mesh.named('a'), mesh.named('c')));
     await mesh.runFor(500);
+    mesh.cut(mesh.named('c'), mesh.named('b'));
+    mesh.cut(mesh.named('c'), mesh.named('d'));
+    await mesh.runFor(500);
     expect((await reply(open!, pathOf(['a', {}]))).hops).toEqual([]);
+    await expect(reply(hidden!, pathOf(['a', {}]))).rejects.toMatchObject({ code: 'message_no_way' });
+    mesh.mend();
+    await mesh.runFor(60_000);
     expect((await reply(hidden!, pathOf(['a', {}]))).hops).toEqual([id('b')]);
     await mesh.outcome(node('a').peers.disconnect(id('c'), 'the test is over'));
   });
