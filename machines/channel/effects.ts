@@ -81,6 +81,7 @@ export type HtlcNotice =
       readonly htlc: HtlcDetails;
       readonly paymentPreimage: Uint8Array;
       readonly attribution?: Uint8Array | undefined;
+      readonly fulfillmentPayload?: Uint8Array | undefined;
     }
   /** The peer failed an HTLC that we offered, and the removal is now irrevocably committed. */
   | {

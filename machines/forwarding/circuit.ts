@@ -89,6 +89,7 @@ export type CircuitEvent =
       readonly type: 'htlcFulfilled';
       readonly paymentPreimage: Uint8Array;
       readonly attribution?: Uint8Array | undefined;
+      readonly fulfillmentPayload?: Uint8Array | undefined;
     }
   | { readonly type: 'htlcFailed'; readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }> }
   /**
@@ -115,8 +116,8 @@ export type CircuitEvent =
  * - for `offerHtlc`, a reference that links the channel's response to this circuit
  * - for `failIncoming`, the shared secret that encrypts the error packet
  *
- * `attribution` is the attribution data from the next node. The circuit passes this data on without storing it, because
- * the incoming channel stores it.
+ * `attribution` and `fulfillmentPayload` come from the next node. The circuit passes them on without storing them,
+ * because the incoming channel stores them.
  */
 export type CircuitEffect =
   | {
@@ -132,6 +133,7 @@ export type CircuitEffect =
       readonly type: 'fulfillIncoming';
       readonly paymentPreimage: Uint8Array;
       readonly attribution?: Uint8Array | undefined;
+      readonly fulfillmentPayload?: Uint8Array | undefined;
     }
   | { readonly type: 'failIncoming'; readonly failure: CircuitFailure; readonly attribution?: Uint8Array | undefined }
   | Unexpected;

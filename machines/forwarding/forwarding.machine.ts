@@ -125,9 +125,9 @@ export const forwardingMachine = setup({
     }),
     giveUp: always(() => fail({ by: 'us', failure: { type: 'permanent_channel_failure' } })),
     notePreimage: step('htlcFulfilled', (_data, { paymentPreimage }) => ({ data: known(paymentPreimage) })),
-    passPreimageBack: step('htlcFulfilled', (_data, { paymentPreimage, attribution }) => ({
+    passPreimageBack: step('htlcFulfilled', (_data, { paymentPreimage, attribution, fulfillmentPayload }) => ({
       data: known(paymentPreimage),
-      effects: [{ type: 'fulfillIncoming', paymentPreimage, attribution }],
+      effects: [{ type: 'fulfillIncoming', paymentPreimage, attribution, fulfillmentPayload }],
     })),
     fulfillAgain: always(({ paymentPreimage }) =>
       paymentPreimage === undefined ? {} : { effects: [{ type: 'fulfillIncoming', paymentPreimage }] },

@@ -15,11 +15,16 @@ export interface HtlcDetails {
 }
 
 /**
- * How an HTLC was fulfilled or failed. `attribution` is the 920-byte `attribution_data` of BOLT 4. If there is no
- * attribution data, the property is omitted rather than set to undefined.
+ * How an HTLC was fulfilled or failed. `attribution` is the 920-byte `attribution_data` of BOLT 4, and
+ * `fulfillmentPayload` is the payee's encrypted data for the payer. Both are omitted rather than set to undefined.
  */
 export type HtlcRemoval =
-  | { readonly kind: 'fulfilled'; readonly paymentPreimage: Uint8Array; readonly attribution?: Uint8Array }
+  | {
+      readonly kind: 'fulfilled';
+      readonly paymentPreimage: Uint8Array;
+      readonly attribution?: Uint8Array;
+      readonly fulfillmentPayload?: Uint8Array;
+    }
   | { readonly kind: 'failed'; readonly reason: Uint8Array; readonly attribution?: Uint8Array }
   | { readonly kind: 'malformed'; readonly sha256OfOnion: Uint8Array; readonly failureCode: number };
 

@@ -1,7 +1,7 @@
 /**
  * Attribution data is returned upstream when an HTLC is fulfilled or failed. Each hop adds its hold time, along with
  * HMACs over everything that the hop relays. The payer can then identify slow hops, and find out where a failure
- * message was corrupted (BOLT 4, "Returning Errors" and "Hold times for successful payments").
+ * message was corrupted (BOLT 4, "Returning Errors" and "Successful Payments").
  */
 import { equalBytes } from '@noble/ciphers/utils.js';
 import { hmacSha256 } from '../crypto/hash.ts';
@@ -22,13 +22,47 @@ const rowAt = (row: number): number => WORD * (MAX_HOPS + row * MAX_HOPS - (row 
 
 export const ATTRIBUTION_LENGTH = rowAt(MAX_HOPS);
 
+/** An error packet or a fulfillment payload has at most this many bytes (BOLT 4, "Returning Errors"). */
+export const MAX_RETURN_LENGTH = 32_768;
+
 const NO_PACKET = new Uint8Array();
+
+/**
+ * Returns what a hop sends upstream for an error packet: the obfuscated packet, and attribution data that covers it.
+ * A longer packet is truncated first (BOLT 4, "Intermediate nodes"). Otherwise the previous hop would truncate it,
+ * which would invalidate our HMACs.
+ */
+export function wrapFailure(
+  sharedSecret: Uint8Array,
+  heldMs: number | undefined,
+  whole: Uint8Array,
+  downstream?: Uint8Array,
+): { reason: Uint8Array; attribution: Uint8Array } {
+  const packet = whole.subarray(0, MAX_RETURN_LENGTH);
+  const attribution = attribute(sharedSecret, heldMs, packet, downstream);
+  return { reason: wrapErrorPacket(sharedSecret, packet), attribution };
+}
+
+/**
+ * Returns what a hop sends upstream with a preimage. It treats the next hop's fulfillment payload exactly like an error
+ * packet (BOLT 4, "Successful Payments").
+ */
+export function wrapFulfillment(
+  sharedSecret: Uint8Array,
+  heldMs: number | undefined,
+  payload?: Uint8Array,
+  downstream?: Uint8Array,
+): { attribution: Uint8Array; fulfillmentPayload?: Uint8Array } {
+  if (payload === undefined) return { attribution: attribute(sharedSecret, heldMs, NO_PACKET, downstream) };
+  const { reason, attribution } = wrapFailure(sharedSecret, heldMs, payload, downstream);
+  return { attribution, fulfillmentPayload: reason };
+}
 
 /**
  * Returns the attribution data that a hop sends upstream (BOLT 4, "Initialization of `attribution_data`",
  * "Transformation of `attribution_data`" and "Update of `attribution_data`").
  *
- * - `packet` is the error packet before this hop obfuscates it. Omit it for a fulfilled HTLC.
+ * - `packet` is the error packet or fulfillment payload, if any, before this hop obfuscates it.
  * - `downstream` is the attribution data received from the next hop, if any.
  */
 export function attribute(
@@ -54,8 +88,9 @@ export function attribute(
 }
 
 /**
- * Returns each hop's hold time in milliseconds, in route order (BOLT 4, "Origin node"). `packet` is the error packet as
- * received, and is absent for a successful payment.
+ * Returns each hop's hold time in milliseconds, in route order (BOLT 4, "Origin node"). The last argument has the error
+ * packet or the fulfillment payload as received. The final node's HMACs do not cover a fulfillment payload
+ * (BOLT 4, "Successful Payments").
  *
  * The list stops before the first hop with an invalid HMAC. A hop's HMAC is invalid in any of these cases:
  * - the hop does not support attribution data
@@ -65,15 +100,16 @@ export function attribute(
 export function readHoldTimes(
   sharedSecrets: readonly Uint8Array[],
   attribution: Uint8Array,
-  packet: Uint8Array = NO_PACKET,
+  { reason, fulfillmentPayload }: { reason?: Uint8Array; fulfillmentPayload?: Uint8Array | undefined } = {},
 ): number[] {
   const secrets = sharedSecrets.slice(0, MAX_HOPS);
   const heldMs: number[] = [];
   let data = attribution.slice();
-  let received = packet;
+  let received = reason ?? fulfillmentPayload ?? NO_PACKET;
   for (const [index, sharedSecret] of secrets.entries()) {
     xorStream(deriveKey('ammagext', sharedSecret), data);
-    received = wrapErrorPacket(sharedSecret, received);
+    const isPayeeOfSuccess = reason === undefined && index === sharedSecrets.length - 1;
+    received = isPayeeOfSuccess ? NO_PACKET : wrapErrorPacket(sharedSecret, received);
     const column = MAX_HOPS - secrets.length + index;
     const expected = hmacSha256(deriveKey('um', sharedSecret), coveredBytes(received)(data, column));
     const at = rowAt(0) + column * WORD;

@@ -235,7 +235,7 @@ export const bolt2Messages = {
   update_fulfill_htlc: message(
     130,
     { channelId: bytes32, id: u64, paymentPreimage: bytes32 },
-    { attributionData: record(1, attributionData) },
+    { attributionData: record(1, attributionData), fulfillmentPayload: record(3, restBytes) },
   ),
   update_fail_htlc: message(
     131,

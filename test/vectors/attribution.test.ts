@@ -3,9 +3,10 @@ import { concat } from 'uint8arrays/concat';
 import { describe, expect, it } from 'vitest';
 import { hmacSha256, sha256 } from '../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../protocols/hex.ts';
-import { attribute, ATTRIBUTION_LENGTH, readHoldTimes } from '../../protocols/onion/attribution.ts';
+import { attribute, ATTRIBUTION_LENGTH, readHoldTimes, wrapFulfillment } from '../../protocols/onion/attribution.ts';
 import { wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
 import { deriveKey } from '../../protocols/onion/keys.ts';
+import { boltVectors, NO_VECTORS } from '../harness/public-vectors.ts';
 import errorVector from './data/bolt04/onion-error-test.json' with { type: 'json' };
 
 interface Sent {
@@ -24,7 +25,7 @@ function sendBack(secrets: readonly Uint8Array[], packet: Uint8Array, alter = (s
 }
 
 const read = (secrets: readonly Uint8Array[], sent: readonly Sent[]) =>
-  readHoldTimes(secrets, sent.at(-1)!.attribution!, sent.at(-1)!.packet);
+  readHoldTimes(secrets, sent.at(-1)!.attribution!, { reason: sent.at(-1)!.packet });
 
 /** The BOLT prints 920 bytes for each hop. These tests hold the SHA-256 of each. */
 describe('BOLT 4: the vectors of attribution data', () => {
@@ -54,6 +55,19 @@ describe('BOLT 4: the vectors of attribution data', () => {
       '7c8edc31d5900c0c8df5393c534cf54fa88d3fd91a6d0760f7353b98feae0587',
     ]);
     expect(read(secrets, sent)).toEqual([500, 400, 300, 200, 100]);
+  });
+
+  it('relays and reads those of a success with a fulfillment payload', ({ skip }) => {
+    const vector = boltVectors('bolt04/fulfillment-payload.json');
+    skip(vector === undefined, NO_VECTORS);
+    const sent = (vector.hops as Record<string, string>[]).map((hop) => ({
+      attribution: bytesOf(hop['attribution_data']!),
+      fulfillmentPayload: bytesOf(hop['fulfillment_payload']!),
+    }));
+    for (const [hop, { fulfillmentPayload, attribution }] of sent.slice(1).entries())
+      expect(wrapFulfillment(secrets[hop]!, (5 - hop) * 100, fulfillmentPayload, attribution)).toEqual(sent[hop]);
+    expect(readHoldTimes(secrets, sent[0]!.attribution, sent[0])).toEqual([500, 400, 300, 200, 100]);
+    expect(readHoldTimes(secrets, sent[0]!.attribution)).toEqual([]);
   });
 });
 

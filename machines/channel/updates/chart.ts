@@ -8,7 +8,12 @@ import { channelSetup } from '../setup.ts';
  * (BOLT 2, "Normal Operation").
  */
 export const htlcUpdates = {
-  update_fulfill_htlc: [refuse, { actions: 'receiveRemoval' }],
+  update_fulfill_htlc: [
+    refuse,
+    // The preimage lets us claim the incoming HTLC, so we take it before we fail the channel.
+    { guard: 'hasOversizedPayload', actions: ['receiveRemoval', 'failOnOversizedPayload'] },
+    { actions: 'receiveRemoval' },
+  ],
   update_fail_htlc: [refuse, { actions: 'receiveRemoval' }],
   update_fail_malformed_htlc: [refuse, { actions: 'receiveRemoval' }],
   update_fee: [refuse, { actions: 'receiveFeerate' }],

@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
+import { MAX_RETURN_LENGTH } from '../../../protocols/onion/attribution.ts';
 import { maxOf, minOf, toMsat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { stageOf, type Side } from '../../htlc/htlc-states.ts';
@@ -335,6 +336,9 @@ export const updateRules = {
 
 export const updateGuards = {
   repeatsAdd: ({ context, event }) => event.type === 'update_add_htlc' && repeatsAdd(context.htlcs, event),
+  // BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
+  hasOversizedPayload: ({ event }) =>
+    event.type === 'update_fulfill_htlc' && (event.fulfillmentPayload?.length ?? 0) > MAX_RETURN_LENGTH,
   cannotOffer: ({ context, event }) =>
     event.type === 'addHtlc' &&
     offerViolation(negotiated(context.data), context.environment.policy, context.htlcs, event) !== undefined,

@@ -1,3 +1,4 @@
+import { MAX_RETURN_LENGTH } from '../../../protocols/onion/attribution.ts';
 import { failureCode as codeOf } from '../../../protocols/onion/failures.ts';
 import { digestOf } from '../../../protocols/onion/placeholder.ts';
 import { MAX_MSAT } from '../../../protocols/units.ts';
@@ -11,7 +12,7 @@ import type { ChannelData } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import type { AddHtlcCommand } from '../events.ts';
 import { hasNegotiated } from '../features.ts';
-import { always, step } from '../stepping.ts';
+import { always, step, tell } from '../stepping.ts';
 import { nextEstimate, withEstimate } from './fee-exposure.ts';
 import { noteRefusedFeerate } from './refused-feerate.ts';
 import { offerViolation } from './rules.ts';
@@ -85,9 +86,9 @@ function receiveRemoval({ data, htlcs }: ChannelContext, message: Removal): Step
   const htlc = htlcs.get('offered', message.id);
   htlcs.remove('offered', message.id, removalOf(data, message));
   if (htlc === undefined || htlc.removal !== undefined || message.type !== 'update_fulfill_htlc') return {};
-  const { paymentPreimage } = message;
+  const { paymentPreimage, fulfillmentPayload } = message;
   const attribution = attributionOf(message);
-  return { effects: [{ type: 'htlcFulfilled', htlc: htlc.details, paymentPreimage, attribution }] };
+  return { effects: [{ type: 'htlcFulfilled', htlc: htlc.details, paymentPreimage, attribution, fulfillmentPayload }] };
 }
 
 /**
@@ -105,11 +106,13 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
 /**
  * Hides the details of a fulfill or fail if the HTLC is inside a blinded path. Every failure becomes
  * `invalid_onion_blinding`. Attribution data is dropped, because blinded hops do not report their hold times
- * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
+ * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc"). A fulfillment
+ * payload stays, since it reveals nothing about the hops (BOLT 4, "Successful Payments").
  */
 export function masked(htlc: Pick<HtlcDetails, 'pathKey' | 'onionRoutingPacket'>, removal: HtlcRemoval): HtlcRemoval {
   if (htlc.pathKey === undefined) return removal;
-  if (removal.kind === 'fulfilled') return { kind: 'fulfilled', paymentPreimage: removal.paymentPreimage };
+  if (removal.kind === 'fulfilled')
+    return { kind: 'fulfilled', paymentPreimage: removal.paymentPreimage, ...payloadRecord(removal) };
   const sha256OfOnion = digestOf(htlc.onionRoutingPacket);
   return { kind: 'malformed', sha256OfOnion, failureCode: codeOf({ type: 'invalid_onion_blinding', sha256OfOnion }) };
 }
@@ -202,7 +205,14 @@ function removalMessage(data: ChannelData, id: bigint, removal: HtlcRemoval): Ch
       const { paymentPreimage } = removal;
       return {
         type: 'send',
-        message: { type: 'update_fulfill_htlc', channelId, id, paymentPreimage, ...attributionRecord(removal) },
+        message: {
+          type: 'update_fulfill_htlc',
+          channelId,
+          id,
+          paymentPreimage,
+          ...attributionRecord(removal),
+          ...payloadRecord(removal),
+        },
       };
     }
     case 'failed': {
@@ -230,8 +240,8 @@ function feeMessage(data: ChannelData, feeratePerKw: number): ChannelEffect {
  * Converts the peer's removal message into the form that we store with the HTLC.
  *
  * A failure is relayed upstream only once it is irrevocable, so we must store its attribution data until then. A
- * fulfill is relayed immediately, so its attribution data need not be stored. We check for `option_attribution_data`
- * only so that replaying an older journal still produces the same state.
+ * fulfill is relayed immediately, so its attribution data and payload need not be stored. We check for
+ * `option_attribution_data` only so that replaying an older journal still produces the same state.
  */
 function removalOf(data: ChannelData, message: Removal): HtlcRemoval {
   switch (message.type) {
@@ -252,6 +262,9 @@ const attributionOf = (message: MessageOf<'update_fulfill_htlc' | 'update_fail_h
 const attributionRecord = ({ attribution }: { readonly attribution?: Uint8Array }) =>
   attribution && { attributionData: decode(attributionData, attribution) };
 
+const payloadRecord = ({ fulfillmentPayload }: { readonly fulfillmentPayload?: Uint8Array }) =>
+  fulfillmentPayload && { fulfillmentPayload };
+
 const removing = (isOnline: boolean) =>
   step('removeHtlc', (context, { id, removal }) => decideRemoval(context, id, removal, isOnline));
 
@@ -270,6 +283,10 @@ export const updateActions = {
   ),
   receiveAdd: step('update_add_htlc', receiveAdd),
   receiveRemoval: step(['update_fulfill_htlc', 'update_fail_htlc', 'update_fail_malformed_htlc'], receiveRemoval),
+  failOnOversizedPayload: tell(() => {
+    const reason = `the fulfillment_payload is longer than ${MAX_RETURN_LENGTH} bytes`;
+    return { type: 'fail', failure: { code: 'remove_oversized_payload', reason, by: 'local' } };
+  }),
   removeHtlc: removing(true),
   rememberRemoval: removing(false),
   noteEstimate: step('feeEstimate', ({ data }, { feeratePerKw }) => ({

@@ -287,8 +287,8 @@ export const journalEntry = z
       .meta({ description: 'Names of the signed messages that we sent in this entry' }),
     wire: hex.optional().meta({
       description:
-        "The peer's message in hex. Onions, error packets and attribution data are replaced by their SHA256, " +
-        'followed by the byte d1 and zero padding.',
+        "The peer's message in hex. Onions, error packets, fulfillment payloads and attribution data are replaced " +
+        'by their SHA256, followed by the byte d1 and zero padding.',
     }),
     decoded: decoded
       .optional()

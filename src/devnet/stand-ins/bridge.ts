@@ -82,8 +82,13 @@ export class Bridge implements HtlcBridge {
         this.#unanswered.delete(key);
         return { type: 'ended', key, isPaid: notice.removal.kind === 'fulfilled' };
       case 'htlcFulfilled': {
-        const { paymentPreimage, attribution } = notice;
-        const removal = { kind: 'fulfilled', paymentPreimage, ...(attribution && { attribution }) } as const;
+        const { paymentPreimage, attribution, fulfillmentPayload } = notice;
+        const removal = {
+          kind: 'fulfilled',
+          paymentPreimage,
+          ...(attribution && { attribution }),
+          ...(fulfillmentPayload && { fulfillmentPayload }),
+        } as const;
         return { type: 'removed', key, removal };
       }
       case 'htlcFailed':

@@ -99,7 +99,9 @@ export class Payers {
       const next = { to: hops[0]?.shortChannelId ?? 0n, amountMsat, cltvExpiry, onion, ...(pathKey && { pathKey }) };
       relay.send(node, plan.paymentHash, next, (removal) => {
         if (removal?.kind === 'fulfilled') {
-          this.#routerOf(node).reportOutcome(readPartSuccess(route, sharedSecrets, removal.attribution));
+          this.#routerOf(node).reportOutcome(
+            readPartSuccess(route, sharedSecrets, removal.attribution, removal.fulfillmentPayload),
+          );
           return send({ type: 'htlcFulfilled', part, paymentPreimage: removal.paymentPreimage });
         }
         const { failure, outcome } = removal

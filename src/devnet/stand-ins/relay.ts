@@ -6,8 +6,8 @@ import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { MIN_BLOCKS_TO_FULFILL, MPP_TIMEOUT_MS } from '../../../machines/invoice/rules.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
-import { attribute } from '../../../protocols/onion/attribution.ts';
-import { signFailure, wrapErrorPacket } from '../../../protocols/onion/error-packet.ts';
+import { wrapFailure, wrapFulfillment } from '../../../protocols/onion/attribution.ts';
+import { signFailure } from '../../../protocols/onion/error-packet.ts';
 import { OnionError } from '../../../protocols/onion/errors.ts';
 import { failureCode, failureFromMalformed, type FailureMessage } from '../../../protocols/onion/failures.ts';
 import type { FinalPayload } from '../../../protocols/onion/payload.ts';
@@ -224,15 +224,16 @@ export class Relay {
       else this.#receiptOf(htlc).feesMsat.push(gainedMsat);
     }
     if (isPayer) this.#tellPayer(htlc, removal);
-    else if (removal.kind === 'fulfilled') this.#fulfill(htlc, removal.paymentPreimage, removal.attribution);
+    else if (removal.kind === 'fulfilled')
+      this.#fulfill(htlc, removal.paymentPreimage, removal.attribution, removal.fulfillmentPayload);
     else if (removal.kind === 'failed') this.#fail(htlc, removal);
     else this.#fail(htlc, failureFromMalformed(removal.failureCode, removal.sha256OfOnion));
   }
 
-  #fulfill(htlc: Htlc, paymentPreimage: Uint8Array, downstream: Uint8Array | undefined): void {
+  #fulfill(htlc: Htlc, paymentPreimage: Uint8Array, downstream: Uint8Array | undefined, payload?: Uint8Array): void {
     const heldMs = this.#now() - htlc.receivedAtMs;
-    const attribution = attribute(htlc.sharedSecret as Uint8Array, heldMs, undefined, downstream);
-    this.#answer(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
+    const wrapped = wrapFulfillment(htlc.sharedSecret as Uint8Array, heldMs, payload, downstream);
+    this.#answer(htlc, { kind: 'fulfilled', paymentPreimage, ...wrapped });
   }
 
   /** Fails an HTLC with the stand-in's own failure, or with that of a later node. A blinded path hides both. */
@@ -241,8 +242,8 @@ export class Relay {
     if (sharedSecret === undefined) return this.#tellPayer(htlc, undefined);
     const told = sha256OfOnion === undefined ? cause : ({ type: 'invalid_onion_blinding', sha256OfOnion } as const);
     const [packet, downstream] = 'kind' in told ? [told.reason, told.attribution] : [signFailure(sharedSecret, told)];
-    const attribution = attribute(sharedSecret, this.#now() - htlc.receivedAtMs, packet, downstream);
-    this.#answer(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
+    const wrapped = wrapFailure(sharedSecret, this.#now() - htlc.receivedAtMs, packet, downstream);
+    this.#answer(htlc, { kind: 'failed', ...wrapped });
   }
 
   #answer(htlc: Htlc, removal: HtlcRemoval): void {

@@ -128,6 +128,7 @@ export const htlcRemoval: z.ZodType<HtlcRemoval> = z.union([
     kind: z.literal('fulfilled'),
     paymentPreimage: hash,
     attribution,
+    fulfillmentPayload: message.optional(),
   }),
   object<Extract<HtlcRemoval, { kind: 'failed' }>>({ kind: z.literal('failed'), reason: message, attribution }),
   object<Extract<HtlcRemoval, { kind: 'malformed' }>>({

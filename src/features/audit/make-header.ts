@@ -63,8 +63,10 @@ export async function makeHeader({
     firstSecret === undefined
       ? { sequence: journal.length - 1, hash: journal.hash }
       : lastTurnBefore(store, channelIndex, firstSecret);
-  const version =
-    versionOfHeader(data, notes !== undefined) ?? (await versionOfJournal(store, channelIndex, end?.sequence ?? -1));
+  const version = Math.max(
+    versionOfHeader(data, notes !== undefined),
+    await versionOfJournal(store, channelIndex, end?.sequence ?? -1),
+  );
   const firstSequence = store.journalStart(channelIndex);
   if (end === undefined || firstSequence === undefined || end.sequence < firstSequence) {
     throw new ExportError(

@@ -3,22 +3,23 @@
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
  * digests of onions, version 5 for zero-fee commitments and dual funding, and version 6 for the RBF attempts that such a
- * channel keeps. Version 7 has the node's notes in its header, and version 8 a `max_htlc_outputs`. All other files keep
- * version 1, so that every reader opens them.
+ * channel keeps. Version 7 has the node's notes in its header, version 8 a `max_htlc_outputs`, and version 9 a
+ * fulfillment payload. All other files keep version 1, so that every reader opens them.
  */
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/funding-views.ts';
+import { decodeMessage } from '../../../protocols/wire/messages.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { hasPlaceholder } from '../../lightning/channels/journal-digests.ts';
-import type { ChainedEntry, JournalEvent } from '../../lightning/channels/journal.ts';
+import type { ChainedEntry, JournalEntry, JournalEvent } from '../../lightning/channels/journal.ts';
 
-/** Returns the version that a file needs for its header alone, if that is above what any journal needs. */
-export function versionOfHeader({ local, remote }: ChannelData, hasNotes: boolean): number | undefined {
+/** Returns the version that a file needs for its header alone. */
+export function versionOfHeader({ local, remote }: ChannelData, hasNotes: boolean): number {
   if ((local.maxHtlcOutputs ?? remote?.maxHtlcOutputs) !== undefined) return 8;
-  return hasNotes ? 7 : undefined;
+  return hasNotes ? 7 : 1;
 }
 
 /** This many entries are read at a time. Then other tasks of the process have their turn. */
@@ -69,7 +70,18 @@ function needsVersion6(event: JournalEvent): boolean {
   return otherOpenings !== undefined || openingAttempts.length > 1;
 }
 
+function needsVersion9({ event, wire }: JournalEntry): boolean {
+  if (event.type === 'removeHtlc') return 'fulfillmentPayload' in event.removal;
+  if (event.type === 'checkpoint') {
+    const { htlcs, data } = event.snapshot;
+    return [...htlcs, ...(data.heldRemovals ?? [])].some(({ removal }) => removal && 'fulfillmentPayload' in removal);
+  }
+  const isFulfill = event.type === 'message' && event.name === 'update_fulfill_htlc';
+  return isFulfill && wire !== undefined && 'fulfillmentPayload' in decodeMessage(wire);
+}
+
 export function versionFor(entries: readonly ChainedEntry[]): number {
+  if (entries.some(({ entry }) => needsVersion9(entry))) return 9;
   if (entries.some(({ entry }) => needsVersion5(entry.event)))
     return entries.some(({ entry }) => needsVersion6(entry.event)) ? 6 : 5;
   if (entries.some(({ entry }) => hasPlaceholder(entry))) return 4;
@@ -77,14 +89,13 @@ export function versionFor(entries: readonly ChainedEntry[]): number {
   return entries.some(({ entry }) => needsVersion2(entry.event)) ? 2 : 1;
 }
 
-/** Returns the version for a channel's journal up to the entry `last`. It reads the newest entries first. */
+/** Returns the version for a channel's journal up to the entry `last`. */
 export async function versionOfJournal(store: ChannelStore, channelIndex: number, last: number): Promise<number> {
   const start = store.journalStart(channelIndex) ?? 0;
+  // Only the first entry can show that a journal needs version 5.
   const first = store.journal(channelIndex, start, 1);
   let version = versionFor(first);
-  // Only the first entry can show that a journal needs version 5.
-  const latest = version >= 5 ? 6 : 4;
-  for (let end = last + 1; end > start && version < latest; end -= PAGE) {
+  for (let end = last + 1; end > start; end -= PAGE) {
     const from = Math.max(start, end - PAGE);
     version = Math.max(version, versionFor([...first, ...store.journal(channelIndex, from, end - from)]));
     await letOthersWork();

@@ -67,8 +67,8 @@ const fieldsOf = (values: object, message?: string): DecodedField[] =>
   );
 
 /**
- * The journal stores a placeholder instead of each onion, error packet or piece of attribution data. If `value` is such
- * a placeholder, returns a field with the SHA-256 digest of the original bytes.
+ * The journal stores a placeholder instead of each packet (`journal-digests.ts`). If `value` is such a placeholder,
+ * returns a field with the SHA-256 digest of the original bytes.
  */
 function digestField(name: string, value: unknown): DecodedField | undefined {
   const bytes = name === 'attributionData' ? encode(attributionData, value as never) : value;

@@ -119,10 +119,11 @@ export class HtlcStore {
     }
   }
 
-  /** Returns the onions, attribution data and error packets of all HTLCs, even if other columns are corrupt. */
+  /** Returns every packet for which the journal has a placeholder, even if other columns are corrupt. */
   packets(): Uint8Array[] {
     const sql = `SELECT onion AS packet FROM htlc_onions UNION ALL SELECT attribution FROM htlc_attributions
-      UNION ALL SELECT unhex(removal ->> '$.reason."$x"') FROM htlcs WHERE json_valid(removal)`;
+      UNION ALL SELECT unhex(coalesce(removal ->> '$.reason."$x"', removal ->> '$.fulfillmentPayload."$x"'))
+      FROM htlcs WHERE json_valid(removal)`;
     return this.#database.all<{ packet: Uint8Array | null }>(sql).flatMap(({ packet }) => packet ?? []);
   }
 

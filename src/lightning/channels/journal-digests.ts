@@ -1,10 +1,9 @@
 /**
  * Replaces each packet in a journal entry with a placeholder that holds the packet's digest. "Packet" here means an
- * onion, an error packet or attribution data.
+ * onion, an error packet, a fulfillment payload or attribution data.
  */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
-import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
 import { isPlaceholder, toPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import { PACKET_LENGTH } from '../../../protocols/onion/sphinx.ts';
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
@@ -15,21 +14,28 @@ type Replace = (packet: Uint8Array) => Uint8Array;
 export const placeholderFor: Replace = (packet) => toPlaceholder(new Uint8Array(packet));
 
 /**
- * Returns the onion, error packet and attribution data in an encoded message, as views into `wire`. Three BOLT 2
- * messages carry such packets: `update_add_htlc`, `update_fulfill_htlc` and `update_fail_htlc`. In a fulfill or a fail,
- * attribution data is the only TLV record, so we read it from the end of the message.
+ * Returns the packets in an encoded message, as views into `wire`. Three BOLT 2 messages carry packets:
+ * `update_add_htlc`, `update_fulfill_htlc` and `update_fail_htlc`. In a fulfill or a fail, every TLV record is one.
  */
 function packetsIn(wire: Uint8Array): Uint8Array[] {
   const u16At = (at: number): number => 256 * (wire[at] ?? 0) + (wire[at + 1] ?? 0);
-  const attributionAfter = (end: number): Uint8Array[] =>
-    wire.length > end ? [wire.subarray(-ATTRIBUTION_LENGTH)] : [];
+  // `rawTlvStream` would return copies. The known types take one byte, and a length takes one or three.
+  const recordsAfter = (end: number): Uint8Array[] => {
+    const values: Uint8Array[] = [];
+    for (let at = end; at < wire.length;) {
+      const [start, length] = wire[at + 1] === 0xfd ? [at + 4, u16At(at + 2)] : [at + 2, wire[at + 1] ?? 0];
+      at = start + length;
+      values.push(wire.subarray(start, at));
+    }
+    return values;
+  };
   switch (u16At(0)) {
     case 128:
       return [wire.subarray(86, 86 + PACKET_LENGTH)];
     case 130:
-      return attributionAfter(74);
+      return recordsAfter(74);
     case 131:
-      return [wire.subarray(44, 44 + u16At(42)), ...attributionAfter(44 + u16At(42))];
+      return [wire.subarray(44, 44 + u16At(42)), ...recordsAfter(44 + u16At(42))];
     default:
       return [];
   }
@@ -59,8 +65,8 @@ export function eventWith(event: JournalEvent, replace: Replace = placeholderFor
 }
 
 /**
- * Applies `replace` to the onions, error packets and attribution data of the snapshot's HTLCs. `snapshot.data` is left
- * untouched, because it must still match the hash recorded in the journal.
+ * Applies `replace` to the packets of the snapshot's HTLCs. `snapshot.data` is left untouched, because it must
+ * still match the hash recorded in the journal.
  */
 export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = placeholderFor): ChannelSnapshot => ({
   ...snapshot,
@@ -74,9 +80,9 @@ export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = place
 function removalWith(removal: HtlcRemoval, replace: Replace): HtlcRemoval {
   if (removal.kind === 'malformed') return removal;
   const attribution = removal.attribution && { attribution: replace(removal.attribution) };
-  return removal.kind === 'failed'
-    ? { ...removal, reason: replace(removal.reason), ...attribution }
-    : { ...removal, ...attribution };
+  if (removal.kind === 'failed') return { ...removal, reason: replace(removal.reason), ...attribution };
+  const payload = removal.fulfillmentPayload && { fulfillmentPayload: replace(removal.fulfillmentPayload) };
+  return { ...removal, ...attribution, ...payload };
 }
 
 export function hasPlaceholder({ event, wire }: Pick<JournalEntry, 'event' | 'wire'>): boolean {

@@ -349,7 +349,7 @@ export class LiveChannel {
     this.uptime.note(this.value.connection === 'online', time);
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
-    // The journal normally stores only digests of an event's packets (onions, error packets and attribution data).
+    // The journal normally stores only digests of an event's packets, such as onions.
     // However, when the channel defers an HTLC's fulfillment or failure, the full packets become part of the channel's
     // database row. In that case we store the full packets in the journal too, so that a replay arrives at the same row
     // hash.

@@ -172,7 +172,7 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
   update_fulfill_htlc: message(
     'update_fulfill_htlc',
     { channelId: bytes32, id: u64, paymentPreimage: bytes32 },
-    { attributionData },
+    { attributionData, fulfillmentPayload: data },
   ),
   update_fail_htlc: message('update_fail_htlc', { channelId: bytes32, id: u64, reason: data }, { attributionData }),
   commitment_signed: message(

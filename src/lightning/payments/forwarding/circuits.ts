@@ -145,9 +145,14 @@ export class Circuits {
     return true;
   }
 
-  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
+  fulfilled(
+    htlc: HtlcLocation,
+    paymentPreimage: Uint8Array,
+    attribution?: Uint8Array,
+    fulfillmentPayload?: Uint8Array,
+  ): boolean {
     const circuit = this.#byOutgoing.get(htlcKey(htlc)) ?? this.#failedBefore(htlc);
-    return this.#tell(circuit, { type: 'htlcFulfilled', paymentPreimage, attribution });
+    return this.#tell(circuit, { type: 'htlcFulfilled', paymentPreimage, attribution, fulfillmentPayload });
   }
 
   failed(htlc: HtlcLocation, removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>): boolean {
@@ -414,7 +419,13 @@ export class Circuits {
         return;
       }
       case 'fulfillIncoming':
-        upstream.fulfill(incoming, circuit.sharedSecret, effect.paymentPreimage, effect.attribution);
+        upstream.fulfill(
+          incoming,
+          circuit.sharedSecret,
+          effect.paymentPreimage,
+          effect.attribution,
+          effect.fulfillmentPayload,
+        );
         return;
       case 'failIncoming':
         this.#fail(circuit, effect.failure, effect.attribution);

@@ -35,7 +35,7 @@ export function readPartFailure(
   if (removal.kind === 'malformed')
     return fromOurPeer(route, failureFromMalformed(removal.failureCode, removal.sha256OfOnion));
   const read = readErrorPacket(sharedSecrets, removal.reason);
-  const heldMs = removal.attribution && readHoldTimes(sharedSecrets, removal.attribution, removal.reason);
+  const heldMs = removal.attribution && readHoldTimes(sharedSecrets, removal.attribution, removal);
   if (!read.readable) return { outcome: { type: 'unreadable', route, heldMs }, failure: garbled(route, heldMs) };
   const { hopIndex, failure } = read;
   return {
@@ -57,14 +57,19 @@ export function withWire({ outcome, failure }: PartReport): PartReport {
 
 /**
  * Returns the outcome of a successful part, with the hold times from its attribution data. We skip the hold times for a
- * payment to a direct peer, since there is no forwarding node to score.
+ * payment to a direct peer, since there is no forwarding node to score. We do not decrypt the fulfillment payload,
+ * since BOLT 4 defines no record for it but padding.
  */
 export function readPartSuccess(
   route: Route,
   sharedSecrets: readonly Uint8Array[],
   attribution?: Uint8Array,
+  fulfillmentPayload?: Uint8Array,
 ): AttemptOutcome {
-  const heldMs = attribution && route.hops.length > 1 ? readHoldTimes(sharedSecrets, attribution) : undefined;
+  const heldMs =
+    attribution && route.hops.length > 1
+      ? readHoldTimes(sharedSecrets, attribution, { fulfillmentPayload })
+      : undefined;
   return { type: 'settled', route, heldMs };
 }
 

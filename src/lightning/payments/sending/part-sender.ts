@@ -102,10 +102,15 @@ export class PartSender {
     return true;
   }
 
-  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
+  fulfilled(
+    htlc: HtlcLocation,
+    paymentPreimage: Uint8Array,
+    attribution?: Uint8Array,
+    fulfillmentPayload?: Uint8Array,
+  ): boolean {
     const found = this.#live.byHtlc(htlc) ?? this.#failedBefore(htlc, sha256(paymentPreimage));
     if (found === undefined) return false;
-    const outcome = readPartSuccess(found.part.route, sharedSecretsOf(found), attribution);
+    const outcome = readPartSuccess(found.part.route, sharedSecretsOf(found), attribution, fulfillmentPayload);
     this.#busy.ended(found, outcome);
     this.#learn(found, outcome);
     this.#send(found.payment, { type: 'htlcFulfilled', part: found.part.number, paymentPreimage });

@@ -1,6 +1,6 @@
 import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
-import { attribute, ATTRIBUTION_LENGTH } from '../../../../protocols/onion/attribution.ts';
-import { signFailure, wrapErrorPacket } from '../../../../protocols/onion/error-packet.ts';
+import { wrapFailure, wrapFulfillment } from '../../../../protocols/onion/attribution.ts';
+import { signFailure } from '../../../../protocols/onion/error-packet.ts';
 import type { FailureMessage } from '../../../../protocols/onion/failures.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { CurrentTurn } from './current-turn.ts';
@@ -8,15 +8,8 @@ import { htlcKey } from './htlc-key.ts';
 import type { HtlcWatch } from './htlc-watch.ts';
 
 /**
- * The maximum length of an error packet in `update_fail_htlc`. A message is limited to 65,535 bytes. From that we
- * subtract 44 bytes for the other fields, 4 bytes for the TLV header of the attribution data, and the attribution data
- * itself.
- */
-const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
-
-/**
  * Fulfills or fails incoming HTLCs. This class encrypts failures for the sender, and adds our hold time as attribution
- * data (BOLT 4, "Returning Errors" and "Hold times for successful payments"). The methods' `downstream` parameter is
+ * data (BOLT 4, "Returning Errors" and "Successful Payments"). The methods' `downstream` parameter is
  * the attribution data that we received from the next node, if any.
  */
 export class HtlcResponder {
@@ -45,9 +38,15 @@ export class HtlcResponder {
     this.#receivedAtMs.delete(htlcKey(htlc));
   }
 
-  fulfill(htlc: HtlcLocation, sharedSecret: Uint8Array, paymentPreimage: Uint8Array, downstream?: Uint8Array): void {
-    const attribution = attribute(sharedSecret, this.#heldMs(htlc), undefined, downstream);
-    this.#currentTurn.removeHtlc(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
+  fulfill(
+    htlc: HtlcLocation,
+    sharedSecret: Uint8Array,
+    paymentPreimage: Uint8Array,
+    downstream?: Uint8Array,
+    fulfillmentPayload?: Uint8Array,
+  ): void {
+    const wrapped = wrapFulfillment(sharedSecret, this.#heldMs(htlc), fulfillmentPayload, downstream);
+    this.#currentTurn.removeHtlc(htlc, { kind: 'fulfilled', paymentPreimage, ...wrapped });
     this.#watch.answered(htlc, { type: 'fulfilled', paymentPreimage });
   }
 
@@ -63,14 +62,9 @@ export class HtlcResponder {
     this.#watch.answered(htlc, { type: 'failed' });
   }
 
-  /**
-   * Adds our layer of encryption to an error packet. If the packet is too long to leave room for attribution data, we
-   * truncate the packet. The payer cannot read a truncated packet, but the HTLC is still failed.
-   */
-  #sendFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, whole: Uint8Array, downstream?: Uint8Array): void {
-    const packet = whole.subarray(0, MAX_PACKET_LENGTH);
-    const attribution = attribute(sharedSecret, this.#heldMs(htlc), packet, downstream);
-    this.#currentTurn.removeHtlc(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
+  #sendFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, packet: Uint8Array, downstream?: Uint8Array): void {
+    const wrapped = wrapFailure(sharedSecret, this.#heldMs(htlc), packet, downstream);
+    this.#currentTurn.removeHtlc(htlc, { kind: 'failed', ...wrapped });
   }
 
   #heldMs(htlc: HtlcLocation): number | undefined {

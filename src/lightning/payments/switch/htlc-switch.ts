@@ -293,9 +293,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
         return;
       case 'htlcFulfilled': {
         const htlc = { channelIndex, id: notice.htlc.id };
-        const { paymentPreimage, attribution } = notice;
-        if (circuits.fulfilled(htlc, paymentPreimage, attribution)) return;
-        payments.fulfilled(htlc, paymentPreimage, attribution);
+        const { paymentPreimage, attribution, fulfillmentPayload } = notice;
+        if (circuits.fulfilled(htlc, paymentPreimage, attribution, fulfillmentPayload)) return;
+        payments.fulfilled(htlc, paymentPreimage, attribution, fulfillmentPayload);
         this.watch.tell({ type: 'fulfilled', outgoing: htlc, paymentPreimage });
         return;
       }

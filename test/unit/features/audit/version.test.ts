@@ -3,7 +3,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { readHeader } from '../../../../src/features/audit/header.ts';
-import { versionOfJournal } from '../../../../src/features/audit/version.ts';
+import { versionFor, versionOfJournal } from '../../../../src/features/audit/version.ts';
+import type { ChainedEntry } from '../../../../src/lightning/channels/journal.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { exportOf, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
@@ -56,6 +57,14 @@ it('a payment needs version 4, also when the file has more than a page of other 
   await channel.pay(alice, 2_000_000n);
   for (let time = 0; time < 35; time++) await reconnect(false);
   expect([await versionOf(alice), await versionOf(bob)]).toEqual([4, 4]);
+});
+
+it('a checkpoint needs version 9 for a fulfillment payload, also for one that waits for quiescence to end', () => {
+  const removals = [{ removal: { kind: 'fulfilled', fulfillmentPayload: new Uint8Array(1) } }];
+  const versionWith = (snapshot: object) =>
+    versionFor([{ entry: { event: { type: 'checkpoint', snapshot } } } as ChainedEntry]);
+  expect(versionWith({ htlcs: removals, data: {} })).toBe(9);
+  expect(versionWith({ htlcs: [], data: { heldRemovals: removals } })).toBe(9);
 });
 
 it("the node's approval of a splice needs version 3", async () => {
