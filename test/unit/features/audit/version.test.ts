@@ -59,12 +59,14 @@ it('a payment needs version 4, also when the file has more than a page of other 
   expect([await versionOf(alice), await versionOf(bob)]).toEqual([4, 4]);
 });
 
-it('a checkpoint needs version 9 for a fulfillment payload, also for one that waits for quiescence to end', () => {
-  const removals = [{ removal: { kind: 'fulfilled', fulfillmentPayload: new Uint8Array(1) } }];
-  const versionWith = (snapshot: object) =>
-    versionFor([{ entry: { event: { type: 'checkpoint', snapshot } } } as ChainedEntry]);
-  expect(versionWith({ htlcs: removals, data: {} })).toBe(9);
-  expect(versionWith({ htlcs: [], data: { heldRemovals: removals } })).toBe(9);
+it('a fulfillment payload needs version 9, in a removal and in a checkpoint', () => {
+  const decided = { removal: { kind: 'fulfilled', fulfillmentPayload: new Uint8Array(1) } };
+  const events = [
+    { type: 'removeHtlc', ...decided },
+    { type: 'checkpoint', snapshot: { htlcs: [decided], data: {} } },
+    { type: 'checkpoint', snapshot: { htlcs: [], data: { heldRemovals: [decided] } } },
+  ];
+  expect(events.map((event) => versionFor([{ entry: { event } } as unknown as ChainedEntry]))).toEqual([9, 9, 9]);
 });
 
 it("the node's approval of a splice needs version 3", async () => {
