@@ -25,6 +25,7 @@ const CORE_CHECKSUMS: ChecksumRules = {
   ...CHANNEL_AND_WALLET_CHECKSUMS,
   payments: { where: '$.finished_ms IS NULL' },
   payment_parts: { where: '$.outcome IS NULL' },
+  payment_searches: { columns: ['created_ms', 'payment_hash'] },
   circuits: { where: '$.finished_ms IS NULL' },
   // Anybody can create open invoices, so each is checked when it is read.
   invoices: { where: "$.state IN ('open', 'collecting', 'held', 'settling')", lazy: "$.state = 'open'" },

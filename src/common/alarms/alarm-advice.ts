@@ -12,9 +12,9 @@ export const alarmAdvice = {
   /** Confirming a transaction before its deadline would cost more than the transaction is worth. */
   fee_budget_exceeded:
     'no action is needed: the node waits for lower feerates; `runnel pending` shows the amounts and the deadlines',
-  /** The chain backend has rejected a transaction for several blocks, or a light node's peers have not relayed it. */
+  /** The chain backend has rejected a transaction as invalid or for several blocks, or a light node's peers have not relayed it. */
   broadcast_rejected:
-    'find the reason for the rejection in the log, and check the version and mempool settings of bitcoind against docs/operating/running-a-node.md; if they are correct, report a bug; on a light node, connect to more Bitcoin peers (chain.peers) or raise the fee with `runnel bumpfee <txid>`',
+    'if the message names a UTXO, run `runnel doctor --data`; otherwise find the reason for the rejection in the log, and check the version and mempool settings of bitcoind against docs/operating/running-a-node.md; if they are correct, report a bug; on a light node, connect to more Bitcoin peers (chain.peers) or raise the fee with `runnel bumpfee <txid>`',
   /** A transaction has been unconfirmed for hours. */
   unconfirmed:
     'raise its fee with `runnel bumpfee <txid>`, or wait until feerates fall: the transaction is rebroadcast with each block',
@@ -125,7 +125,7 @@ export const alarmAdvice = {
   /** Tor is unreachable, has no circuit, or does not publish an onion service of this daemon. */
   tor_away:
     'check that Tor runs and reaches its network, and that tor.socks and tor.control are right: the node keeps trying, and never falls back to a direct connection',
-  /** The chain backend responds, but its latest block is implausibly old. */
+  /** The chain backend responds, but lacks blocks that it knows of, or its latest block is implausibly old. */
   chain_old:
     "check that bitcoind is connected (`bitcoin-cli getpeerinfo`) and has free disk space, and that this machine's clock is right; on a light node, `runnel getinfo` shows the Bitcoin peers",
 };

@@ -78,7 +78,8 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   },
   broadcast_rejected: {
     topic: 'Fees and transactions',
-    meaning: 'The chain backend has rejected a transaction of this node for several blocks.',
+    meaning:
+      'The chain backend has rejected a transaction of this node for several blocks, or as invalid. The node tries to pay the fee from other UTXOs.',
     see: bitcoind,
   },
   unconfirmed: {
@@ -290,7 +291,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   chain_old: {
     topic: 'The chain backend',
     meaning:
-      'The chain backend responds, but its latest block is over two hours old (one hour if the backend has no peers). The node accepts and forwards no HTLCs.',
+      'The chain backend responds, but its latest block is over two hours old (one hour if the backend has no peers), or it lacks three blocks whose headers it has. The node accepts and forwards no HTLCs.',
     see: bitcoind,
   },
 };

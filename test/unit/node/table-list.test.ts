@@ -13,7 +13,6 @@ const CHECKED_OTHERWISE = {
   past_htlcs: 'its own checksum, which corrects one bit',
   revoked_states: 'its own checksum, which corrects one bit',
   held_states: 'its own checksum, which corrects one bit',
-  payment_searches: 'its own checksum, which corrects one bit',
 };
 
 function tablesAfter(migrations: typeof NODE_MIGRATIONS): string[] {

@@ -1,7 +1,6 @@
 /** Follows each payment that the victim's neighbours have seen, and each commitment that they have had mined. */
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
-import { unlessDamaged } from '../../../../common/storage/damaged-rows.ts';
 import { VICTIM } from '../layouts.ts';
 import type { Payment } from '../payments.ts';
 import type { Closing, Tactics } from '../tactics.ts';
@@ -64,8 +63,10 @@ export class NeighbourLosses {
     const { kind, incoming, outgoing, hash } = payment;
     if (kind === 'receive') return this.isPaid(payment) ? toSatFloor(incoming?.amountMsat ?? 0n) : 0n;
     if (kind !== 'send' || outgoing === undefined) return 0n;
-    const record = unlessDamaged(() => this.#evidence.owner.node.payments.getPayment(payment.amp?.receiptHash ?? hash));
-    const isSent = record === undefined ? this.isPaid(payment) : record.status === 'succeeded';
+    const { owner, faults } = this.#evidence;
+    const isSent = faults.disk.hasDamagedRecord
+      ? this.isPaid(payment)
+      : owner.node.payments.getPayment(payment.amp?.receiptHash ?? hash).status === 'succeeded';
     return isSent ? -toSatFloor(outgoing.amountMsat) : 0n;
   }
 
