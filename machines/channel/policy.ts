@@ -41,7 +41,7 @@ export interface ChannelPolicy extends Depths {
 }
 
 /** The current version of Runnel's channel rules. Running channels use it, and new journal entries record it. */
-const CURRENT_EDITION = 5;
+const CURRENT_EDITION = 6;
 
 /** A channel of this size or more requires option_support_large_channel (BOLT 2, "The open_channel Message"). */
 export const LARGE_CHANNEL_SATOSHIS: Sat = 2n ** 24n;

@@ -75,25 +75,21 @@ export function anchorScript(fundingPubkey: Uint8Array): Uint8Array {
 
 export type HtlcScript = (htlc: Pick<CommitmentHtlc, 'direction' | 'paymentHash' | 'cltvExpiry'>) => Uint8Array;
 
+/** Returns the start of every HTLC script, with which the revocation key spends the output. */
+export function htlcRevocationClause(revocationPubkey: Uint8Array): Uint8Array {
+  const { OP_DUP, OP_HASH160, OP_EQUAL, OP_IF, OP_CHECKSIG, OP_ELSE } = opcodes;
+  return script.compile([OP_DUP, OP_HASH160, hash160(revocationPubkey), OP_EQUAL, OP_IF, OP_CHECKSIG, OP_ELSE]);
+}
+
 /**
  * Returns a function that builds the witness scripts for a commitment's HTLC outputs (BOLT 3, "Offered HTLC Outputs"
  * and "Received HTLC Outputs"). A commitment may have hundreds of these scripts, differing only in payment hash and
  * expiry, so we compile the common parts just once.
  */
 export function htlcScripts(format: CommitmentFormat, keys: CommitmentKeys): HtlcScript {
-  const start = script.compile([
-    opcodes.OP_DUP,
-    opcodes.OP_HASH160,
-    hash160(keys.revocationPubkey),
-    opcodes.OP_EQUAL,
-    opcodes.OP_IF,
-    opcodes.OP_CHECKSIG,
-    opcodes.OP_ELSE,
-    keys.remoteHtlcPubkey,
-    opcodes.OP_SWAP,
-    opcodes.OP_SIZE,
-    PREIMAGE_LENGTH,
-    opcodes.OP_EQUAL,
+  const start = concat([
+    htlcRevocationClause(keys.revocationPubkey),
+    script.compile([keys.remoteHtlcPubkey, opcodes.OP_SWAP, opcodes.OP_SIZE, PREIMAGE_LENGTH, opcodes.OP_EQUAL]),
   ]);
   const multisig = script.compile([
     opcodes.OP_2,

@@ -6,12 +6,21 @@ import { formatOf } from '../channel/opening/channel-type.ts';
 import type { BuiltCommitment, CommitmentOutput, HtlcOutput } from '../commitment/commitment-transaction.ts';
 import { ANCHOR_SAT } from '../commitment/fees.ts';
 import { FORMATS } from '../commitment/formats.ts';
-import { deriveCommitmentKeys } from '../commitment/keys.ts';
-import { anchorItem, htlcScripts, p2wsh, scriptPubkeyOf, toLocalScript, toRemoteItem } from '../commitment/scripts.ts';
+import { deriveCommitmentKeys, deriveRevocationPublicKey } from '../commitment/keys.ts';
+import {
+  anchorItem,
+  htlcRevocationClause,
+  htlcScripts,
+  p2wsh,
+  scriptPubkeyOf,
+  toLocalScript,
+  toRemoteItem,
+} from '../commitment/scripts.ts';
 import type { CommitmentHtlc } from '../commitment/spec.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import type { HtlcRow, HtlcTable } from '../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../htlc/htlc.machine.ts';
+import type { Outpoint } from './claim.ts';
 import type { OutputHtlc, OutputKind, OutputRow } from './output.ts';
 
 interface Place {
@@ -151,11 +160,33 @@ export function outputsOfRevoked(
 export function unmatchedOutputs(
   { outs }: Transaction,
   rows: readonly OutputRow[],
-): { readonly index: number; readonly amountSat: Sat }[] {
+): { readonly index: number; readonly amountSat: Sat; readonly script: Uint8Array }[] {
   const known = new Set(rows.flatMap(({ outpoint, parent }) => (parent ? [] : (outpoint?.outputIndex ?? []))));
-  return outs.flatMap(({ value }, index) =>
-    known.has(index) || value <= ANCHOR_SAT ? [] : { index, amountSat: value },
+  return outs.flatMap(({ value, script }, index) =>
+    known.has(index) || value <= ANCHOR_SAT ? [] : { index, amountSat: value, script },
   );
+}
+
+/**
+ * Returns the row for an unmatched output of a revoked commitment, once a spend has revealed its script. The row has no
+ * `htlc`. Returns undefined unless the script is the output's, and the revocation key can spend it.
+ */
+export function revealedHtlc(
+  { local }: NegotiatedChannel,
+  perCommitmentPoint: Uint8Array,
+  {
+    outpoint,
+    amountSat,
+    script,
+  }: { readonly outpoint: Outpoint; readonly amountSat: Sat; readonly script: Uint8Array },
+  witnessScript: Uint8Array,
+  blockHeight: number,
+): OutputRow | undefined {
+  const clause = htlcRevocationClause(deriveRevocationPublicKey(local.revocationBasepoint, perCommitmentPoint));
+  if (!equals(p2wsh(witnessScript), script) || !equals(witnessScript.subarray(0, clause.length), clause))
+    return undefined;
+  const place = { txid: outpoint.txid, blockHeight };
+  return row('revoked_htlc', outpoint.outputIndex, amountSat, Uint8Array.from(witnessScript), 0, place);
 }
 
 /**

@@ -296,6 +296,7 @@ export const noOutputChart = outputSetup.createMachine({
       on: {
         blockConnected: { guard: 'isBuried', target: 'buried', actions: 'tellTheirs' },
         blockDisconnected: orphaned,
+        preimageSeen: { actions: ['notePreimage', 'tellFulfilled'] },
       },
     },
     buried: {

@@ -74,6 +74,7 @@ export interface OutputRow {
   readonly csvDelay: number;
   /** The confirmation height of the transaction that created the output. */
   readonly blockHeight: number;
+  /** A revoked HTLC output and its second stage lack this if our record of the HTLC is lost. */
   readonly htlc: OutputHtlc | undefined;
   /**
    * For a received HTLC, the preimage with which we claim it. For an offered HTLC, the preimage that the peer revealed.
@@ -101,7 +102,10 @@ export type OutputEvent =
     }
   /** We have learned the preimage of a received HTLC, so we can now claim the HTLC. */
   | { readonly type: 'preimageKnown'; readonly paymentPreimage: Uint8Array }
-  /** The peer's claim of an offered HTLC is in the mempool, and reveals the preimage. */
+  /**
+   * The peer has revealed the preimage of an offered HTLC: in the mempool, or by spending another output of a revoked
+   * commitment.
+   */
   | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array };
 
 /** What an output's statechart reports about the corresponding HTLC. */

@@ -15,6 +15,7 @@ import type { ChannelEffect } from '../effects.ts';
 import type { BlockConnected, FundingSpent } from '../events.ts';
 import { formatOf } from '../opening/channel-type.ts';
 import { confirmedCommitmentOf } from './spending.ts';
+import { awaitsUnexplained, followsForgottenHtlcs, revealedBy } from './unexplained.ts';
 
 /**
  * Starts watching the outputs of the transaction that closed the channel. If the same transaction confirms again after
@@ -89,7 +90,7 @@ export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Arr
 export function isIrrevocablyResolved(context: ChannelContext, event: BlockConnected): boolean {
   const { data, environment } = context;
   const depth = data.fundingSpend === undefined ? 0 : event.height - data.fundingSpend.blockHeight + 1;
-  if (depth < environment.policy.irrevocableDepth) return false;
+  if (depth < environment.policy.irrevocableDepth || awaitsUnexplained(context, depth)) return false;
   const outputs = stepOutputs(context, event).data?.outputs ?? data.outputs;
   return outputs.every(({ state }) => state === 'resolved');
 }
@@ -125,8 +126,10 @@ function takeTransaction(
   const effects: ChannelEffect[] = [];
   if (ending === undefined) return { outputs, effects };
   const txid = transaction.getHash();
-  let after = outputs;
-  for (const row of outputs) {
+  const revealed = revealedBy({ ...context, data: { ...context.data, outputs } }, transaction);
+  const watched = revealed.length === 0 ? outputs : [...outputs, ...revealed];
+  let after = watched;
+  for (const row of watched) {
     const inputIndex = inputSpending(row, transaction);
     if (inputIndex === undefined) continue;
     const witness = transaction.ins[inputIndex]?.witness ?? [];
@@ -143,8 +146,30 @@ function takeTransaction(
       .filter(({ parent, outpoint }) => !isSame(parent, row.outpoint) || equals(outpoint?.txid ?? txid, txid));
     effects.push(...step.effects.flatMap((effect) => noticesOf(context, row, effect)));
     after = withSecondStage(context, after, row, by, transaction, inputIndex, blockHeight);
+    const shared = sharePreimage(context, after, row, witness);
+    after = shared.data?.outputs ?? after;
+    effects.push(...(shared.effects ?? []));
   }
   return { outputs: after, effects };
+}
+
+/**
+ * Nobody waits for an HTLC of a revoked commitment that has since been removed. But its preimage also fulfills a pending
+ * HTLC with the same payment hash, such as a retry.
+ */
+function sharePreimage(
+  context: ChannelContext,
+  outputs: readonly OutputRow[],
+  { kind, htlc }: OutputRow,
+  witness: readonly Uint8Array[],
+): Step {
+  const isPending = htlc !== undefined && context.htlcs.get(htlc.direction, htlc.id) !== undefined;
+  if (kind !== 'revoked_htlc' || isPending || !followsForgottenHtlcs(context.environment.policy)) return {};
+  return takeAll(context, outputs, (row) => {
+    const isOffer = row.kind === 'no_output' && row.htlc?.direction === 'offered';
+    const paymentPreimage = isOffer ? preimageIn(row, witness) : undefined;
+    return paymentPreimage && { type: 'preimageSeen', paymentPreimage };
+  });
 }
 
 /**

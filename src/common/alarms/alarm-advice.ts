@@ -65,7 +65,7 @@ export const alarmAdvice = {
     'run `runnel doctor --data`, which finds all damaged rows and says what to do about each; check the disk, and if it is faulty, stop the node and move its whole data folder to another disk',
   /** The peer has published a revoked commitment with an output that the node has no record of, and cannot claim. */
   penalty_incomplete:
-    'the node claims the other outputs, and the ledger counts this one as lost; run `runnel doctor --data` and check the disk; cooperatively close any other channel whose past HTLCs are damaged',
+    'keep the node running: the ledger counts this output as lost, but the node can still claim it if the peer spends it within 4,032 blocks; run `runnel doctor --data` and check the disk; cooperatively close any other channel whose past HTLCs are damaged',
   /** The background integrity check has found damage in a database. */
   storage_damaged:
     'check the disk; a restart repairs indexes, the journal table and the gossip tables; if any other table is damaged, the node will not start again, so close its channels first; with failover, see "Damaged tables" in docs/operating/failover.md',

@@ -3,6 +3,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { isMutualClose } from '../../../machines/channel/resolution/spending.ts';
+import { unexplainedOutputs } from '../../../machines/channel/resolution/unexplained.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc, OutputRow, OutputSpend } from '../../../machines/onchain/output.ts';
@@ -19,7 +20,6 @@ import {
 } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
-import { unexplainedOutputs } from '../../lightning/chain/unexplained-outputs.ts';
 import { untrackedCpfpOf } from '../../lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
 import { splicedMsat } from '../../lightning/channels/splicing/own-splices.ts';

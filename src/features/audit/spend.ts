@@ -7,7 +7,7 @@ import { basepointsOf } from '../../../machines/channel/resolution/spending.ts';
 import { readCommitmentNumber } from '../../../machines/commitment/commitment-number.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
-import { isLostOwn, outputsOfRevoked } from '../../../machines/onchain/commitment-outputs.ts';
+import { isLostOwn, outputsOfRevoked, revealedHtlc } from '../../../machines/onchain/commitment-outputs.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { encodeJson } from '../../../protocols/json.ts';
@@ -53,7 +53,13 @@ function expectEnding(data: ChannelData, transaction: Transaction): void {
   if (isLostOwn(channel, transaction, point)) throw misread("it is this node's own commitment");
   if (endingOf(data) === 'peers') throw misread('the recorded revocation secret unlocks none of its outputs');
   const htlcs = outputs.flatMap(({ htlc }) => htlc ?? []);
-  const due = outputsOfRevoked(channel, transaction, point, new HtlcTable(), htlcs, 0);
+  const revealed = outputs.flatMap(({ outpoint, htlc, witnessScript }) => {
+    const output = outpoint && htlc === undefined ? transaction.outs[outpoint.outputIndex] : undefined;
+    if (outpoint === undefined || output === undefined) return [];
+    const spent = { outpoint: { ...outpoint, txid }, amountSat: output.value, script: output.script };
+    return revealedHtlc(channel, point, spent, witnessScript, 0) ?? [];
+  });
+  const due = [...outputsOfRevoked(channel, transaction, point, new HtlcTable(), htlcs, 0), ...revealed];
   const keyOf = ({ kind, outpoint, amountSat }: OutputRow): string => encodeJson({ kind, outpoint, amountSat });
   const keys = new Set(due.map(keyOf));
   if (outputs.some((row) => row.kind !== 'no_output' && row.kind !== 'revoked_second_stage' && !keys.has(keyOf(row))))

@@ -5,6 +5,7 @@ import { fundingScriptOf, signedOpenings } from '../../../machines/channel/dual-
 import { isLargeEnough, isLostAttempt, mayFindFunding } from '../../../machines/channel/dual-funding/lost-attempts.ts';
 import { possibleOpenings } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { peerKeyIn, candidateFundingOutputs } from '../../../machines/channel/resolution/found-splices.ts';
+import { unexplainedOutputs } from '../../../machines/channel/resolution/unexplained.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
@@ -64,7 +65,7 @@ export class BlockWatch {
         for (const { txid, outputIndex } of contributedInputs(channel.data, splice))
           add(this.#utxos, keyOf(txid, outputIndex), { channel, txid: splice.funding.txid });
       }
-      for (const { outpoint } of outputs) {
+      for (const { outpoint } of [...outputs, ...unexplainedOutputs(channel.data)]) {
         if (outpoint !== undefined) add(this.#outputs, keyOf(outpoint.txid, outpoint.outputIndex), channel);
       }
     }

@@ -1,5 +1,6 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { candidateFundingOutputs } from '../../../machines/channel/resolution/found-splices.ts';
+import { unexplainedOutputs } from '../../../machines/channel/resolution/unexplained.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { p2wsh, scriptPubkeyOf } from '../../../machines/commitment/scripts.ts';
 import { isSharedAnchor } from '../../../machines/onchain/output.ts';
@@ -60,6 +61,7 @@ function scriptsOfChannel(data: ChannelData): Uint8Array[] {
     ...outputs.flatMap((row) =>
       row.outpoint === undefined || isSharedAnchor(row) ? [] : [scriptPubkeyOf(row.witnessScript)],
     ),
+    ...unexplainedOutputs(data).map(({ script }) => script),
   ];
 }
 
