@@ -74,8 +74,10 @@ export function addingSkipped<Value>(database: Database, skipped: Set<string>, w
 const keyText = (value: SqlValue | undefined): string =>
   value instanceof Uint8Array ? hexOf(value) : String(value).replaceAll(/[^\w:.-]/g, '?');
 
+export const rowNameOf = (id: RowId): string => id.map(keyText).join('/');
+
 export function reportDamage(database: Database, id: RowId, cause: string, isCorrected = false): DamagedRow {
-  const row = { table: id[0], name: id.map(keyText).join('/'), cause, isCorrected };
+  const row = { table: id[0], name: rowNameOf(id), cause, isCorrected };
   for (const listener of listeners.get(database) ?? []) listener(row);
   return row;
 }

@@ -44,12 +44,18 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
   ],
   [
     /^streams$/,
-    'the node ignores this stream channel; if it is open, keep a copy of `channel.backup`, from which a restore refunds a payer',
+    'the node ignores this stream channel; if it is open, keep a copy of `channel.backup`, from which a restore refunds a payer; if a token with a budget opened it, replace that token',
   ],
   [
-    /^(liquidity_purchases|liquidity_sales)$/,
-    'the channel works, but the node no longer enforces its lease or its price: settle these with the peer',
+    /^liquidity_purchases$/,
+    'the channel works, but the node no longer enforces its lease or its price: settle these with the peer; for 30 days after an automatic purchase, only `runnel liquidity buy` buys channels',
   ],
+  [
+    /^liquidity_sales$/,
+    'the channel works, but the node no longer enforces its lease or its price: settle these with the peer; the node sells no channels until this one is closed',
+  ],
+  [/^(purchases|allowances)$/, "if its amount is damaged, the payer's daily limits refuse everything for up to a day"],
+  [/^missed_htlcs$/, 'if the node raises unbacked_stopped, run `runnel confirmloss`'],
   [
     /^outside_fundings$/,
     'do not sign or broadcast its PSBT unless `runnel channels` shows that its channels are awaiting the funding transaction',

@@ -23,6 +23,7 @@ import { BLOCK_TABLES, blockRows } from '../../lightning/chain/stored-block.ts';
 import { channelRows, journalRows } from '../../lightning/channels/channel-rows.ts';
 import { pastHtlcRows } from '../../lightning/channels/past-htlcs.ts';
 import { readMovement } from '../../lightning/feed/money-feed.ts';
+import { missedRows } from '../../lightning/fees/reserve-store.ts';
 import { codeRows } from '../../lightning/offers/code-store.ts';
 import { OFFER_TABLE } from '../../lightning/offers/offers.ts';
 import { PAYOUT_TABLE } from '../../lightning/offers/payouts.ts';
@@ -73,7 +74,6 @@ const gossipRows = (table: string, ...key: string[]): AnyRowReader =>
 
 /** These tables have only plain values. Each is listed with the columns that name a row. */
 const PLAIN: Readonly<Record<string, readonly string[]>> = {
-  missed_htlcs: ['htlc'],
   replaced_inputs: ['claim'],
   reserve_feerate: ['id'],
   archived_totals: ['name', 'subject'],
@@ -104,6 +104,7 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   seenRows,
   missedRows,
   sweepRows,
+  missedRows,
   streamRows,
   limitRows,
   ...BLOCK_TABLES.map(blockRows),
@@ -150,6 +151,7 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   plainRows<{ created_ms: number; good: number }>('sales', ['created_ms', 'good'], {
     created_ms: (ms: number) => ms >= 0 && ms % 1_000 === 0,
   }),
+  plainRows<{ id: string; token_id: number }>('allowances', ['id'], { token_id: (id: number) => id >= -1 }),
   plainRows<Record<string, unknown>>('forwarding_policies', ['channel_index'], FEE_FORMATS),
   plainRows<Record<string, unknown>>('older_fees', ['channel_index'], FEE_FORMATS),
   ...Object.entries(PLAIN).map(([table, key]) => plainRows<Record<string, unknown>>(table, key)),

@@ -92,6 +92,8 @@ export class Menus {
 
   /** Says why a payment of this amount can buy a channel from no provider. */
   amountProblem(amountMsat: Msat = 1n): string | undefined {
+    const damage = this.#purchases.damage();
+    if (damage !== undefined) return damage;
     const leftMsat = this.#trust.leftMsat();
     if (amountMsat > leftMsat)
       return `liquidity.max_trusted_sat allows only ${formatMsat(leftMsat)} more before a channel confirms; \`runnel liquidity buy\` orders one in advance`;

@@ -10,6 +10,8 @@ import {
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { isoTime } from '../../common/iso-time.ts';
+import { rowNameOf } from '../../common/storage/damaged-rows.ts';
 import type { SqlValue } from '../../common/storage/database.ts';
 import { isHash, isNodeId, oneOf, RowReader, stateOf } from '../../common/storage/row-reader.ts';
 import { defaultMaxFeeMsat } from '../../lightning/payments/sending/fee-limit.ts';
@@ -56,9 +58,30 @@ function purchaseOf(row: Record<string, SqlValue>): Purchase {
 export const boughtRows = new RowReader<Record<string, SqlValue>, Purchase>({
   table: 'liquidity_purchases',
   key: ['payment_hash'],
-  formats: { kind: oneOf(['order', 'jit']), provider: isNodeId, channel_id: isHash, state: stateOf(purchaseMachine) },
+  formats: {
+    kind: oneOf(['order', 'jit']),
+    provider: isNodeId,
+    channel_id: isHash,
+    state: stateOf(purchaseMachine),
+    is_automatic: (flag: number) => flag === 0 || flag === 1,
+  },
   decode: purchaseOf,
 });
+
+/** An automatic purchase whose row is damaged. Its cost is unknown, so it uses up the limits. */
+interface DamagedPurchase {
+  readonly name: string;
+  readonly mayBeJit: boolean;
+  readonly untilMs: number;
+}
+
+function damagedPurchaseOf(row: Record<string, SqlValue>): DamagedPurchase {
+  // Any one of the times may be the damaged value. The purchase was paid by the latest, if it was paid at all.
+  const timesMs = [row.created_ms, row.expires_ms, row.paid_ms, row.changed_ms].map(Number);
+  const readable = timesMs.filter((ms) => ms > 0 && Number.isSafeInteger(ms));
+  const untilMs = readable.length === 0 ? Infinity : Math.max(...readable) + MONTH_MS;
+  return { name: rowNameOf(boughtRows.idOf(row)), mayBeJit: row.kind !== 'order', untilMs };
+}
 
 /** Returns the most that a purchase costs, with the routing fee of an order. */
 export const costOf = ({ kind, priceMsat }: Pick<Purchase, 'kind' | 'priceMsat'>): Msat =>
@@ -72,6 +95,7 @@ export class Purchases {
   readonly #all = new Map<string, Purchase>();
   readonly #watched = new Map<string, Purchase>();
   readonly #touched = new Set<string>();
+  #damaged: DamagedPurchase[] = [];
 
   constructor(parts: BuyerParts) {
     this.#parts = parts;
@@ -109,6 +133,7 @@ export class Purchases {
 
   /** Returns what the purchases that the node made by itself have cost within 30 days, or may still cost. */
   spentMsat(): Msat {
+    if (this.damage() !== undefined) return toMsat(this.#parts.settings.monthlyBudgetSat);
     const nowMs = this.#parts.clock.now();
     const counted = this.all().filter(
       ({ isAutomatic, state }) => isAutomatic && state !== 'offered' && state !== 'unpaid' && state !== 'refunded',
@@ -123,8 +148,23 @@ export class Purchases {
     );
   }
 
+  /** Explains that a damaged purchase may count against the limits, or returns undefined if none can. */
+  damage(kind?: 'jit'): string | undefined {
+    const nowMs = this.#parts.clock.now();
+    const found = this.#damaged.findLast(
+      ({ untilMs, mayBeJit }) => untilMs > nowMs && (kind === undefined || mayBeJit),
+    );
+    if (found === undefined) return undefined;
+    return (
+      `the stored row ${found.name} is damaged, so the node buys no channel by itself until ` +
+      `${isoTime(found.untilMs) ?? 'further notice'}; \`runnel liquidity buy\` still orders one`
+    );
+  }
+
   /** Returns why the node may not make this purchase by itself, or undefined if it may. */
   overLimit(terms: Pick<Purchase, 'kind' | 'priceMsat'>): string | undefined {
+    const damage = this.damage();
+    if (damage !== undefined) return damage;
     const { maxPriceSat, monthlyBudgetSat } = this.#parts.settings;
     const price = `a channel costs ${formatMsat(terms.priceMsat)}`;
     if (terms.priceMsat > toMsat(maxPriceSat)) return `${price}, and liquidity.max_price_sat is ${maxPriceSat}`;
@@ -180,7 +220,12 @@ export class Purchases {
     const rows = this.#parts.database.all<Record<string, SqlValue>>(
       'SELECT * FROM liquidity_purchases ORDER BY created_ms',
     );
-    for (const purchase of boughtRows.all(this.#parts.database, rows)) this.#put(purchase);
+    this.#damaged = [];
+    for (const row of rows) {
+      const purchase = boughtRows.ifSound(this.#parts.database, row);
+      if (purchase !== undefined) this.#put(purchase);
+      else if (row.is_automatic !== 0) this.#damaged.push(damagedPurchaseOf(row));
+    }
     this.#touched.clear();
   }
 

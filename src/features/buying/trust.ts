@@ -101,7 +101,8 @@ export class Trust implements JitGate {
         risks.set(channelIndex, atRiskMsat);
     for (const channel of channels.where(isJit))
       risks.set(channel.index, this.atRiskMsat(channel, channel.index === upTo?.channelIndex ? upTo.id : undefined));
-    return sumOf([...risks.values()]);
+    const unknownMsat = this.#purchases.damage('jit') === undefined ? 0n : toMsat(this.#parts.settings.maxTrustedSat);
+    return sumOf([...risks.values()]) + unknownMsat;
   }
 
   leftMsat(): Msat {

@@ -2,6 +2,8 @@ import { chainCostSat, forceCloseExtraSat } from '../../../machines/liquidity/sa
 import { BUDGET_PERIOD_MS } from '../../../machines/liquidity/sale.ts';
 import { maxOf, minOf, sumOf, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../../bitcoin/wallet/fee-reserve.ts';
+import { rowNameOf } from '../../common/storage/damaged-rows.ts';
+import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { hasHtlcs } from '../../lightning/fees/htlcs-at-stake.ts';
 import { dustMsat } from '../../lightning/risk/dust.ts';
@@ -18,6 +20,7 @@ export const SHORTAGES = {
   budget: "the provider's daily budget for unpaid channels is used up",
   losses: "the provider's daily budget for losses is used up",
   unpaid: "too much of the provider's capital is in unpaid channels",
+  damaged: 'the provider sells no channels at present',
 } as const;
 
 export type Shortage = keyof typeof SHORTAGES;
@@ -61,6 +64,7 @@ export class Capital {
    * `reserveSat` is what its first payment adds to the fee reserve.
    */
   shortage(capacitySat: Sat, riskSat?: Sat, reserveSat: Sat = 0n): Shortage | undefined {
+    if (this.#damage() !== undefined) return 'damaged';
     if (capacitySat > this.#onOfferSat()) return 'capital';
     if (capacitySat + maxOf(reserveSat - RESERVE_PER_CHANNEL_SAT, 0n) > this.#spendableSat()) return 'coins';
     if (riskSat === undefined) return undefined;
@@ -111,7 +115,7 @@ export class Capital {
 
   /** Tells the owner that a buyer was turned away, and returns the reason. To be sold out is no cause for alarm. */
   refuse(shortage: Shortage): string {
-    const message = `a channel could not be sold: ${SHORTAGES[shortage]}`;
+    const message = `a channel could not be sold: ${this.#damage() ?? SHORTAGES[shortage]}`;
     if (shortage !== 'capital') this.#parts.alarms.raise('sale_refused', 'provider', { message });
     return SHORTAGES[shortage];
   }
@@ -122,6 +126,19 @@ export class Capital {
     if (!alarms.list().some(({ code }) => code === 'sale_refused')) return;
     const shortage = this.shortage(this.#settings.jitChannelSat, this.#refusedRiskSat);
     if (shortage === undefined || shortage === 'capital') alarms.clear('sale_refused', 'provider');
+  }
+
+  /** Tells the owner that a damaged sale may count against the limits, or returns undefined if none can. */
+  #damage(): string | undefined {
+    const { channels, options } = this.#parts;
+    for (const { id, channelIndex, endedAtMs } of this.#sales.damaged) {
+      const cause = `the stored row ${rowNameOf(['liquidity_sales', id])} is damaged`;
+      const channel = channels.get(channelIndex);
+      if (channel !== undefined) return `${cause}; to sell again, close its channel ${nameOf(channel)}`;
+      if (endedAtMs !== null && endedAtMs >= options.clock.now() - BUDGET_PERIOD_MS)
+        return `${cause}; the node sells again within a day`;
+    }
+    return undefined;
   }
 
   /**
@@ -137,7 +154,8 @@ export class Capital {
   #budgetUse(changeMsat: (channel: LiveChannel) => Msat = () => 0n, changed: Iterable<number> = []): BudgetUse {
     const { channels, options } = this.#parts;
     const sinceMs = options.clock.now() - BUDGET_PERIOD_MS;
-    const use = { paidSat: 0n, unpaidSat: 0n, dustSat: 0n };
+    const unknownSat = this.#damage() === undefined ? 0n : this.#settings.unpaidBudgetSat;
+    const use = { paidSat: unknownSat, unpaidSat: 0n, dustSat: 0n };
     const busy = [...channels.where(hasHtlcs).map(({ index }) => index), ...changed];
     const withDust = busy.flatMap((index) => this.#sales.ofChannel(index) ?? []);
     for (const sale of new Set([...this.#sales.recent(sinceMs), ...withDust])) {

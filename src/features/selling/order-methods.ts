@@ -82,7 +82,8 @@ function createOrder(selling: Selling, buyer: NodeId, request: Request, feerateP
   const hasChannel = channels.ofPeer(buyer).some(({ isConfirmed }) => isConfirmed);
   checkQuota(ORDER_QUOTA, sales.unpaidOrders(buyer), hasChannel);
   const shortage = capital.orderShortage(capacitySat, feeratePerKw);
-  if (shortage !== undefined) throw rejection(shortage === 'losses' ? capital.refuse(shortage) : SHORTAGES[shortage]);
+  if (shortage === 'losses' || shortage === 'damaged') throw rejection(capital.refuse(shortage));
+  if (shortage !== undefined) throw rejection(SHORTAGES[shortage]);
   const feeMsat = toMsat(priceSat(settings, capacitySat, feeratePerKw));
   const {
     paymentHash,

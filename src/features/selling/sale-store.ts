@@ -41,6 +41,13 @@ export interface Counts {
   readonly all: number;
 }
 
+/** What the plain columns say of a sale with a channel. */
+export interface SoldChannel {
+  readonly id: string;
+  readonly channelIndex: number;
+  readonly endedAtMs: number | null;
+}
+
 export const saleMigrations: readonly Migration[] = [
   {
     name: 'sales of channels, and reservations for just-in-time channels',
@@ -113,6 +120,15 @@ export class SaleStore {
 
   closedSince(sinceMs: number): Sale[] {
     return this.#select("WHERE state = 'closed' AND ended_ms >= ?", sinceMs);
+  }
+
+  /** Lists those of `live` and `closedSince` that have a channel, including the damaged ones. */
+  soldChannels(sinceMs: number): SoldChannel[] {
+    return this.#database.all<SoldChannel>(
+      `SELECT id, channel_index AS channelIndex, ended_ms AS endedAtMs FROM liquidity_sales
+         WHERE channel_index IS NOT NULL AND (ended_ms IS NULL OR state = 'closed' AND ended_ms >= ?)`,
+      sinceMs,
+    );
   }
 
   /** Returns the orders whose payment has arrived, although their charts have not heard of it. */

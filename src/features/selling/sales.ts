@@ -5,11 +5,13 @@ import { stepOnce } from '../../../machines/payment/stepping.ts';
 import { sumOf, type NodeId, type Sat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { exposureSat } from './exposure.ts';
-import type { Counts, Sale, SaleState, SaleStore } from './sale-store.ts';
+import type { Counts, Sale, SaleState, SaleStore, SoldChannel } from './sale-store.ts';
 
 /** Runs the charts of the sales. Unpaid orders and sales that ended over a day ago are on disk alone. */
 export class ChannelSales {
   readonly store: SaleStore;
+  /** The sold channels whose rows are damaged, so that their capacity and their losses are unknown. */
+  damaged: readonly SoldChannel[] = [];
   readonly #clock: Clock;
   readonly #perform: (sale: Sale, effect: SaleEffect) => void;
   readonly #live = new Map<string, Sale>();
@@ -86,8 +88,11 @@ export class ChannelSales {
 
   reset(): void {
     for (const map of [this.#changed, this.#live, this.#byChannel, this.#exposed, this.#closed]) map.clear();
-    const closed = this.store.closedSince(this.#clock.now() - BUDGET_PERIOD_MS);
-    for (const sale of [...closed, ...this.store.live()]) this.#index(sale);
+    const sinceMs = this.#clock.now() - BUDGET_PERIOD_MS;
+    const sound = [...this.store.closedSince(sinceMs), ...this.store.live()];
+    for (const sale of sound) this.#index(sale);
+    const ids = new Set(sound.map(({ id }) => id));
+    this.damaged = this.store.soldChannels(sinceMs).filter(({ id }) => !ids.has(id));
   }
 
   #index(sale: Sale): void {

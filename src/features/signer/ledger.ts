@@ -25,7 +25,7 @@ import type { AcceptedHtlc } from '../../lightning/payments/switch/accepted-htlc
 import { htlcKey } from '../../lightning/payments/switch/htlc-key.ts';
 import { Refusal, type Rules, type SignerPolicy } from './rules.ts';
 import type { Offer, SignerStore } from './store.ts';
-import type { UsageKind } from './usage.ts';
+import { orUnknown, UNKNOWN_USAGE, type UsageKind } from './usage.ts';
 
 export interface LedgerOptions {
   readonly store: SignerStore;
@@ -123,11 +123,14 @@ export class Ledger {
   /** Refuses `what` unless the daily limit has room for the amount. Charges nothing. */
   expectRoom(kind: keyof typeof LIMITS, amount: bigint, what: string): void {
     const { rule, setting } = LIMITS[kind];
-    this.#options.rules.check(rule, amount === 0n || amount <= this.remaining(kind), () =>
-      kind === 'channels'
+    const { rules, store } = this.#options;
+    rules.check(rule, amount === 0n || amount <= this.remaining(kind), () => {
+      if (store.usage.used(kind) + (kind === 'payments' ? this.#pendingMsat('limit') : 0n) >= UNKNOWN_USAGE)
+        return `${what}: a record of what counts against ${setting} is damaged; check the signer's disk, and wait 24 hours`;
+      return kind === 'channels'
         ? `${what}: ${setting} allows no more new channels today`
-        : `${what} costs ${formatSat(toSatCeil(amount))}, and ${setting} leaves ${formatSat(toSatFloor(this.remaining(kind)))}`,
-    );
+        : `${what} costs ${formatSat(toSatCeil(amount))}, and ${setting} leaves ${formatSat(toSatFloor(this.remaining(kind)))}`;
+    });
   }
 
   get terms(): CoverTerms {
@@ -295,7 +298,7 @@ export class Ledger {
   #pendingMsat(backing: Offer['backing'], counts: (offer: Offer) => boolean = () => true): Msat {
     let totalMsat = 0n;
     for (const offer of this.#options.store.offers())
-      if (offer.backing === backing && counts(offer)) totalMsat += offer.amountMsat;
+      if (offer.backing === backing && counts(offer)) totalMsat += orUnknown(offer.amountMsat);
     return totalMsat;
   }
 

@@ -224,7 +224,8 @@ export class SignerStore {
         ...locationOf(row),
         amountMsat: row.amount_msat,
         incoming: channelIndex === null || id === null ? undefined : { channelIndex, id: BigInt(id) },
-        backing: row.backing,
+        // A damaged value must not exempt the HTLC from every limit.
+        backing: row.backing === 'cover' || row.backing === 'approval' ? row.backing : 'limit',
       });
     }
     for (const row of database.all<LocationRow & { preimage: Uint8Array }>('SELECT * FROM signer_preimages'))

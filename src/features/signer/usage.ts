@@ -1,3 +1,4 @@
+import { maxOf } from '../../../protocols/units.ts';
 import type { TurnWrites } from './turn-writes.ts';
 
 const KINDS = ['payments', 'fees', 'forwards', 'splits', 'channels', 'peer_channels'] as const;
@@ -7,6 +8,11 @@ export type UsageKind = (typeof KINDS)[number];
 const PERIOD_MS = 10 * 60_000;
 /** A charge counts for the rest of its period and for this many more, so for at least 24 hours. */
 const PERIODS = 144;
+
+/** What a damaged amount counts for. It exceeds every limit, and a sum of many still fits into a column. */
+export const UNKNOWN_USAGE: bigint = 1n << 56n;
+
+export const orUnknown = (amount: bigint): bigint => (amount < 0n ? UNKNOWN_USAGE : amount);
 
 /** Counts what the daily limits were charged in the last 24 hours. */
 export class Usage {
@@ -28,8 +34,8 @@ export class Usage {
   }
 
   /** Adds to the present period. Returns a function that takes the charge back, within a later turn. */
-  charge(kind: UsageKind, amount: bigint): () => void {
-    const period = this.#period;
+  charge(kind: UsageKind, given: bigint): () => void {
+    const [period, amount] = [this.#period, orUnknown(given)];
     if (!this.#charges[kind].has(period))
       for (const old of this.#charges[kind].keys()) if (old < period - PERIODS) this.#delete(kind, old);
     this.#add(kind, period, amount);
@@ -39,19 +45,26 @@ export class Usage {
   load(): void {
     this.#charges = emptyCharges();
     type Row = { readonly kind: UsageKind; readonly period: number; readonly amount_msat: bigint };
-    for (const row of this.#writes.database.all<Row>('SELECT * FROM signer_usage'))
-      this.#charges[row.kind].set(row.period, row.amount_msat);
+    const rows = this.#writes.database.all<Row>('SELECT * FROM signer_usage');
+    // The budget for splits stays open, since the signer needs it to enforce HTLCs.
+    for (const { kind, period, amount_msat: amount } of rows.filter((row) => KINDS.includes(row.kind)))
+      this.#charges[kind].set(period, kind === 'splits' ? maxOf(amount, 0n) : orUnknown(amount));
+    for (const { period } of rows.filter((row) => !KINDS.includes(row.kind)))
+      for (const kind of KINDS) if (kind !== 'splits') this.#charges[kind].set(period, UNKNOWN_USAGE);
   }
 
   get #period(): number {
     return Math.floor(this.#now() / PERIOD_MS);
   }
 
-  /** A charge in the future was made while the clock was wrong. It counts for a day from now, not until that date. */
+  /**
+   * A charge in the future was made while the clock was wrong, and one before 1970 is damaged. Both count for a day from
+   * now.
+   */
   #correctDates(kind: UsageKind): void {
     const present = this.#period;
     for (const [period, amount] of this.#charges[kind]) {
-      if (period <= present) continue;
+      if (period >= 0 && period <= present) continue;
       this.#delete(kind, period);
       this.#add(kind, present, amount);
     }

@@ -1,7 +1,7 @@
 /** Stores the two facts beside channels and UTXOs that decide which HTLCs we accept, so that a restart keeps them. */
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { atomically, type Database, type Migration } from '../../common/storage/database.ts';
-import { plainRows } from '../../common/storage/row-reader.ts';
+import { plainRows, type RowReader } from '../../common/storage/row-reader.ts';
 
 export const reserveMigrations: readonly Migration[] = [
   {
@@ -25,10 +25,16 @@ export const reserveMigrations: readonly Migration[] = [
 ];
 
 interface MissedRow {
+  readonly htlc: string;
+  readonly is_confirmed: number;
   readonly amount_sat: Sat;
   readonly deposit_txid: DisplayTxid;
   readonly deposit_height: number;
 }
+
+export const missedRows: RowReader<MissedRow, MissedRow> = plainRows<MissedRow>('missed_htlcs', ['htlc'], {
+  is_confirmed: (flag: number) => flag === 0 || flag === 1,
+});
 
 export interface Deposit {
   readonly txid: DisplayTxid;
@@ -51,9 +57,11 @@ export class ReserveStore {
     this.#write('INSERT OR REPLACE INTO reserve_feerate VALUES (1, ?)', Math.ceil(feeratePerKw));
   }
 
-  /** Returns the total of the missed HTLCs that the owner has not confirmed. */
-  missedSat(): Sat {
-    return sumOf(this.#read<MissedRow>('missed_htlcs', 'htlc', 'WHERE is_confirmed = 0').map((row) => row.amount_sat));
+  /** Returns the total of the missed HTLCs that the owner has not confirmed, or undefined if one of them is damaged. */
+  missedSat(): Sat | undefined {
+    const rows = this.#database.all<MissedRow>('SELECT * FROM missed_htlcs WHERE is_confirmed != 1');
+    const sound = missedRows.all(this.#database, rows);
+    return sound.length === rows.length ? sumOf(sound.map((row) => row.amount_sat)) : undefined;
   }
 
   addMissed(htlc: string, amountSat: Sat, height: number): void {
@@ -67,7 +75,7 @@ export class ReserveStore {
 
   /** Confirms one missed HTLC, or all. */
   confirmMissed(htlc?: string): void {
-    if (htlc === undefined) this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE is_confirmed = 0');
+    if (htlc === undefined) this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE is_confirmed != 1');
     else this.#write('UPDATE missed_htlcs SET is_confirmed = 1 WHERE htlc = ?', htlc);
   }
 

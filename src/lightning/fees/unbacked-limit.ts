@@ -54,7 +54,8 @@ const streamTxids = (stream: Stream): DisplayTxid[] =>
 /** Takes part in every turn, after the chain feed. */
 export class UnbackedLimit {
   readonly #options: UnbackedLimitOptions;
-  #missedSat: Sat;
+  /** Undefined while a damaged row hides the amount. */
+  #missedSat: Sat | undefined;
   #checkedHeight: number | undefined;
   #averted: string[] = [];
 
@@ -64,16 +65,17 @@ export class UnbackedLimit {
   }
 
   get sat(): Sat {
-    return this.#missedSat >= TOLERATED_SAT ? 0n : maxOf(this.#options.maxUnbackedSat - this.#missedSat, 0n);
+    const missedSat = this.#missedSat ?? TOLERATED_SAT;
+    return missedSat >= TOLERATED_SAT ? 0n : maxOf(this.#options.maxUnbackedSat - missedSat, 0n);
   }
 
   get hasAny(): boolean {
-    return this.#missedSat > 0n;
+    return this.#missedSat !== 0n;
   }
 
   /** Restores the whole limit, and returns the losses that had lowered it. */
   confirm(): Sat {
-    const missedSat = this.#missedSat;
+    const missedSat = this.#missedSat ?? 0n;
     this.#options.store.confirmMissed();
     this.reset();
     this.committed();
@@ -100,11 +102,14 @@ export class UnbackedLimit {
 
   committed(): void {
     const { alarms, maxUnbackedSat } = this.#options;
-    if (this.#missedSat < TOLERATED_SAT || maxUnbackedSat === 0n) return alarms.clear('unbacked_stopped', 'wallet');
-    const lost = formatSat(this.#missedSat);
-    const message =
-      `HTLCs of ${lost} were not claimed by their deadlines, so the node accepts only HTLCs that its wallet can ` +
-      `enforce, until you deposit ${lost} or run \`runnel confirmloss\``;
+    if ((this.#missedSat ?? TOLERATED_SAT) < TOLERATED_SAT || maxUnbackedSat === 0n)
+      return alarms.clear('unbacked_stopped', 'wallet');
+    const lost = this.#missedSat === undefined ? undefined : formatSat(this.#missedSat);
+    const [cause, deposit] =
+      lost === undefined
+        ? ['the record of an HTLC that was not claimed by its deadline is damaged', '']
+        : [`HTLCs of ${lost} were not claimed by their deadlines`, `deposit ${lost} or `];
+    const message = `${cause}, so the node accepts only HTLCs that its wallet can enforce, until you ${deposit}run \`runnel confirmloss\``;
     alarms.raise('unbacked_stopped', 'wallet', { message });
   }
 
@@ -120,7 +125,7 @@ export class UnbackedLimit {
       if (!reports.movementsAt(deposit.height).some(({ txid }) => txid === deposit.txid))
         store.removeDeposit(deposit.txid);
     const missedSat = store.missedSat();
-    if (missedSat === 0n) return;
+    if (missedSat === 0n || missedSat === undefined) return;
     const ownTxids = (): DisplayTxid[] => [
       ...channels.where(isSpent).flatMap(closingTxids),
       ...streams.all().flatMap(streamTxids),

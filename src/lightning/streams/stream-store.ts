@@ -5,6 +5,7 @@ import { toMsat, type DisplayTxid, type Msat } from '../../../protocols/units.ts
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import { checkedJsonRows, crcOf, type CheckedText } from '../../common/storage/checksum.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { sumForLimit } from '../../common/storage/limit-sum.ts';
 import { costSat } from './money.ts';
 import { isEnded, type Stream } from './stream.ts';
 
@@ -142,14 +143,20 @@ export class StreamStore {
    * token's stream channels that have reached a final state.
    */
   chargedSince(tokenId: number, sinceMs: number): Msat {
-    const row = this.#database.get<{ sum_msat: Msat }>(
-      `SELECT COALESCE(SUM(charge_msat * (COALESCE(spent_ms, created_ms) >= ?) + fee_msat * (fee_ms >= ?)), 0)
-       AS sum_msat FROM streams WHERE token = ? AND ended = 1`,
-      sinceMs,
-      sinceMs,
-      tokenId,
-    );
-    return row?.sum_msat ?? 0n;
+    const sum = (column: string, time: string): Msat => {
+      const rows = `token = ? AND ended = 1 AND ${time} >= ?`;
+      return sumForLimit(this.#database, { table: 'streams', key: 'channel_index', column }, rows, tokenId, sinceMs);
+    };
+    return sum('charge_msat', 'COALESCE(spent_ms, created_ms)') + sum('fee_msat', 'fee_ms');
+  }
+
+  /** Throws `DamagedRowError` if the token has an open stream channel that is not loaded because its row is damaged. */
+  expectLoaded(tokenId: number, isLoaded: (channelIndex: number) => boolean): void {
+    const sql = 'SELECT channel_index FROM streams WHERE token = ? AND ended = 0';
+    for (const { channel_index: index } of this.#database.all<{ channel_index: number }>(sql, tokenId)) {
+      const row = isLoaded(index) ? undefined : this.#database.get<never>(`${SELECT} WHERE channel_index = ?`, index);
+      if (row !== undefined) streamRows.one(this.#database, row);
+    }
   }
 
   #read(sql: string, ...parameters: readonly (string | number)[]): Stream[] {

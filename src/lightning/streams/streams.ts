@@ -102,10 +102,12 @@ export class Streams {
 
   /**
    * Returns the amount that stream channels have charged to an API token's budget since `sinceMs`. A channel is charged
-   * to the token that was used to open it.
+   * to the token that was used to open it. Throws `DamagedRowError` if the amount is unknown.
    */
   lockedSince(tokenId: number, sinceMs: number): Msat {
-    let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
+    const { store } = this.#options;
+    store.expectLoaded(tokenId, (channelIndex) => this.#live.has(channelIndex));
+    let chargedMsat = store.chargedSince(tokenId, sinceMs);
     for (const stream of this.#live.values())
       if (stream.role === 'payer' && stream.tokenId === tokenId) chargedMsat += chargeOf(stream, sinceMs);
     return chargedMsat;

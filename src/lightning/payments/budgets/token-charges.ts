@@ -15,6 +15,8 @@ interface Window {
  * may already be archived, so we recompute the total from scratch.
  */
 const LONGEST_SLIDE_MS = 3_600_000;
+/** An HTLC expires within 2,016 blocks. */
+const LONGEST_FLIGHT_MS = 14 * 86_400_000;
 
 /**
  * Sums the cost of completed payments per API token. Every payment needs this sum for its budget check, so we cache the
@@ -37,7 +39,9 @@ export class TokenCharges {
         ? this.#between(tokenId, sinceMs, Number.MAX_SAFE_INTEGER)
         : last.chargedMsat - this.#between(tokenId, last.sinceMs, sinceMs);
     this.#windows.set(tokenId, { sinceMs, chargedMsat });
-    return chargedMsat;
+    // A damaged time would take a payment out of every window.
+    const undated = 'token_id = ? AND finished_ms < 0 AND created_ms > ?';
+    return chargedMsat + costOfPayments(this.#database, 'charged_msat', undated, tokenId, sinceMs - LONGEST_FLIGHT_MS);
   }
 
   /**

@@ -1,7 +1,10 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { sumForLimit, type AmountColumn } from '../../../common/storage/limit-sum.ts';
 import { ALLOWANCE_MS, type Standing } from './allowance-terms.ts';
 import type { Buyer } from './purchases.ts';
+
+const AMOUNTS: AmountColumn = { table: 'allowances', key: 'id', column: 'amount_msat' };
 
 /**
  * An allowance reserves part of a client's daily budget, either for payments over a stream channel or for a stream
@@ -37,14 +40,8 @@ export class Allowances {
    * are included. Pass `host` to restrict the total to one host.
    */
   since(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
-    const row = this.#database.get<{ amount_msat: Msat }>(
-      `SELECT COALESCE(SUM(amount_msat), 0) AS amount_msat FROM allowances
-         WHERE token_id = ? AND until_ms > ? AND host = COALESCE(?, host)`,
-      keyOf(tokenId),
-      sinceMs,
-      host,
-    );
-    return row?.amount_msat ?? 0n;
+    const rows = 'token_id = ? AND until_ms > ? AND host = COALESCE(?, host)';
+    return sumForLimit(this.#database, AMOUNTS, rows, keyOf(tokenId), sinceMs, host);
   }
 
   /**

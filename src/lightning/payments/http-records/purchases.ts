@@ -1,5 +1,6 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { sumForLimit } from '../../../common/storage/limit-sum.ts';
 import { plainRows } from '../../../common/storage/row-reader.ts';
 import { chargeOf } from '../budgets/budgets.ts';
 import type { Page, PaymentStatus } from '../records.ts';
@@ -147,14 +148,9 @@ export class Purchases {
    * Pass `host` to restrict the total to one host.
    */
   chargedSince(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
-    const row = this.#database.get<{ charged_msat: Msat }>(
-      `SELECT COALESCE(SUM(charged_msat), 0) AS charged_msat FROM purchases
-         WHERE token_id IS ? AND finished_ms > ? AND host = COALESCE(?, host)`,
-      tokenId,
-      sinceMs,
-      host,
-    );
-    return row?.charged_msat ?? 0n;
+    const charges = { table: 'purchases', key: 'payment_hash', column: 'charged_msat' };
+    const rows = 'token_id IS ? AND finished_ms > ? AND host = COALESCE(?, host)';
+    return sumForLimit(this.#database, charges, rows, tokenId, sinceMs, host);
   }
 
   /** Writes the purchase that belongs to a payment, if any. Must be called within a database transaction. */

@@ -5,10 +5,13 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { policyOf, readSignerSettings } from '../../../../src/daemon/signer/settings.ts';
+import { Ledger } from '../../../../src/features/signer/ledger.ts';
 import { defaultSignerPolicy } from '../../../../src/features/signer/rules.ts';
 import { signerMigrations } from '../../../../src/features/signer/schema.ts';
 import { SignerStore } from '../../../../src/features/signer/store.ts';
+import { UNKNOWN_USAGE } from '../../../../src/features/signer/usage.ts';
 import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
+import { fake } from '../../../harness/fakes.ts';
 
 const PERIOD_MS = 600_000;
 
@@ -55,4 +58,37 @@ it('keeps the latest 100,000 entries of each kind in the log', () => {
 
   const entries = store.log.list({ kind: undefined, beforeId: undefined, limit: 10 });
   expect(entries.map(({ text }) => text)).toEqual(['new', 'older', 'kept']);
+});
+
+it.each([
+  ["'payments', 7, -77", UNKNOWN_USAGE],
+  ["'nonsense', 7, 50000", UNKNOWN_USAGE],
+  ["'payments', -77, 50000", 50_000n],
+])('does not raise a limit for a damaged charge, and forgets the charge after a day: %s', (values, usedMsat) => {
+  const database = openDatabase({ path: ':memory:' });
+  SignerStore.create(database, 0);
+  database.run(`INSERT INTO signer_usage VALUES (${values})`);
+  const usedAt = (period: number): bigint => {
+    const store = new SignerStore(database, () => period * PERIOD_MS);
+    const used = store.usage.used('payments');
+    store.persist();
+    return used;
+  };
+  expect([usedAt(100), usedAt(300)]).toEqual([usedMsat, 0n]);
+});
+
+it('counts a damaged HTLC in flight against the spending limit', () => {
+  const database = openDatabase({ path: ':memory:' });
+  SignerStore.create(database, 0);
+  database.run(
+    "INSERT INTO signer_offers VALUES (0, 0, 20000, NULL, NULL, 'nonsense'), (0, 1, -77, NULL, NULL, 'limit')",
+  );
+  const store = new SignerStore(database, () => 0);
+  const rules = { check: (_rule: string, holds: boolean, text: () => string) => holds || expect.fail(text()) };
+  const ledger = new Ledger(fake({ store, rules, policy: { ...defaultSignerPolicy, dailyLimitSat: 1_000n } }));
+
+  expect([...store.offers()].map(({ backing }) => backing)).toEqual(['limit', 'limit']);
+  expect(() => ledger.expectRoom('payments', 1n, 'the payment')).toThrow(/damaged.*24 hours/);
+  ledger.charge('payments', -77n);
+  expect(store.usage.used('payments')).toBe(UNKNOWN_USAGE);
 });
