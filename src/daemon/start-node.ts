@@ -47,6 +47,7 @@ import { networkLimitsOf } from './config/connection-settings.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { dialableOf, discoveryOf } from './discovery.ts';
+import { readAcceptedDamage } from './doctor/accepted-damage.ts';
 import { ROW_CHECKS } from './doctor/row-checks.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
@@ -167,6 +168,7 @@ async function startWith(
       database,
       gate,
       repaired,
+      acceptedDamage: readAcceptedDamage(config.dataDir),
       signer,
       chain: connection.chain,
       gossipChain: connection.gossipChain,

@@ -132,6 +132,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly backupFile?: BackupFile;
   /** Describes the corruption, if the database had to be rebuilt before this start. */
   readonly repaired?: string | undefined;
+  /** The names of the damaged rows that the owner has accepted. They raise no alarm. */
+  readonly acceptedDamage?: ReadonlySet<string>;
   /** What to restore at startup, from a backup or an existing seed. */
   readonly recovery?: Recovery;
   /** Runs the callback soon, but never synchronously. A daemon uses `setImmediate`. */

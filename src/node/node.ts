@@ -62,7 +62,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
     parts.unverifiedChannels.withholds(transaction),
   );
   const tasks = new Tasks(options.clock);
-  const damagedRows = new DamagedRowsAlarm(options.database, options.logger, tasks.signal);
+  const damagedRows = new DamagedRowsAlarm(options.database, options.logger, tasks.signal, options.acceptedDamage);
   yield* database.check();
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });

@@ -34,7 +34,7 @@ describe('a damaged liquidity purchase', () => {
     async (change) => {
       const { street, buyer } = await bought(change);
       const refusal = () => buyer.purchases.overLimit({ kind: 'order', priceMsat: 1_000n });
-      const limits = async () => (await street.api.liquidityPurchases({})).limits;
+      const limits = async () => (await street.api.liquidityPurchases({})).limits!;
       expect(refusal()).toMatch(/liquidity_purchases\/\w{64} is damaged.* until 2023-12-1.*`runnel liquidity buy`/);
       const { monthlyBudgetSat, maxTrustedSat } = await limits();
       const usedUp = { spentMsat: monthlyBudgetSat * 1_000n, trustedMsat: maxTrustedSat * 1_000n };

@@ -1,8 +1,9 @@
 /** Runs the checks of `runnel doctor` that read the files of the data folder. */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { archiveFilesIn } from '../../adapters/files/archive-files.ts';
 import { lockDataFolder, lockHolder } from '../../adapters/files/lock.ts';
-import { towerFlagOf } from '../../daemon/data-files.ts';
+import { DATABASE_FILE, towerFlagOf } from '../../daemon/data-files.ts';
 import { checkArchive } from '../../daemon/doctor/archive-check.ts';
 import { checkDatabase } from '../../daemon/doctor/database-check.ts';
 import { skipped, type Finding } from '../../daemon/doctor/finding.ts';
@@ -15,13 +16,14 @@ export type DataCheck = Finding & { readonly name: 'database' | 'archive' };
 /** Without a terminal, each report of progress takes a line. */
 const PROGRESS_LINE_MS = 5_000;
 
-/** Only reads, so the node may be running. */
-export async function checkData(dataDir: string, surroundings: Surroundings): Promise<DataCheck[]> {
-  requireFolder(dataDir, 'data folder');
+/** Writes to no file of the node, so the node may be running. `accepts` accepts the damaged rows that are found. */
+export async function checkData(dataDir: string, surroundings: Surroundings, accepts: boolean): Promise<DataCheck[]> {
+  requireExisting(dataDir, 'data folder');
+  if (accepts) requireOwner(requireExisting(join(dataDir, DATABASE_FILE), 'database'), 'doctor --accept-damage');
   const database = await withProgress('database', surroundings, async (onProgress) =>
     towerFlagOf(dataDir) === '--tower-only'
       ? [skipped('this folder holds a tower and no node')]
-      : checkDatabase(dataDir, onProgress),
+      : checkDatabase(dataDir, onProgress, accepts),
   );
   const archive = await withProgress('archive', surroundings, (onProgress) => checkArchive(dataDir, onProgress));
   return [...database, ...archive];
@@ -30,7 +32,7 @@ export async function checkData(dataDir: string, surroundings: Surroundings): Pr
 /** Holds the lock of the data folder, so that no node appends to a file while the file is replaced. */
 export async function recoverArchive(dataDir: string, surroundings: Surroundings): Promise<DataCheck[]> {
   const { path } = archiveFilesIn(dataDir);
-  requireFolder(path, 'archive');
+  requireExisting(path, 'archive');
   requireOwner(path, 'doctor --recover-archive');
   if (lockHolder(dataDir) !== undefined) {
     const message = `the archive cannot be recovered while a node runs in ${dataDir}`;
@@ -47,8 +49,8 @@ export async function recoverArchive(dataDir: string, surroundings: Surroundings
   }
 }
 
-function requireFolder(path: string, what: string): void {
-  if (existsSync(path)) return;
+function requireExisting(path: string, what: string): string {
+  if (existsSync(path)) return path;
   const hint = "name the node's data folder with --datadir or RUNNEL_DIR";
   throw new NotDoneError(exitStatus.failed, 'storage_io', `there is no ${what} at ${path}`, hint);
 }

@@ -26,18 +26,19 @@ export const doctorVerb: LocalVerb = {
   description:
     'It checks chain, clock, reachability, fee reserve, backup, towers, disk and liquidity. If the node does not run, ' +
     'it looks for what keeps it from starting. It asks no public service, and changes nothing unless you pass ' +
-    '--recover-archive.\n\n' +
-    'The exit status is 0 if no check has failed, 1 if one has, and 3 if no node answers. --data and ' +
+    '--accept-damage or --recover-archive.\n\n' +
+    'The exit status is 0 if no check has failed, 1 if one has, and 3 if no node answers. --data, --accept-damage and ' +
     '--recover-archive read the data folder, and need no answer from the node.',
   example: 'runnel doctor',
   args: [],
   options: [
     new Option('--strict', 'Exit with status 1 after a warning too'),
     new Option('--data', 'Check the whole database and the archive instead; the node may be running'),
+    new Option('--accept-damage', 'Like --data, and stop reporting the damaged rows that it finds; they are kept'),
     new Option('--recover-archive', 'Rebuild damaged archive files and keep the originals; stop the node first'),
   ],
   async run(call) {
-    const readsData = call.options.data === true || call.options.recoverArchive === true;
+    const readsData = checksData(call.options) || call.options.recoverArchive === true;
     const { checks, isUnanswered } = await (readsData ? examineData(call) : examine(call));
     const status = (['failed', 'warning'] as const).find((bad) => checks.some((check) => check.status === bad)) ?? 'ok';
     const text = call.json
@@ -53,6 +54,8 @@ export const doctorVerb: LocalVerb = {
   },
 };
 
+const checksData = ({ data, acceptDamage }: Call['options']): boolean => data === true || acceptDamage === true;
+
 async function examineData({ dataDir, isElsewhere, options, surroundings }: Call): Promise<Examination> {
   if (isElsewhere) {
     const message =
@@ -61,7 +64,8 @@ async function examineData({ dataDir, isElsewhere, options, surroundings }: Call
   }
   const { checkData, recoverArchive } = await import('./doctor-data.ts');
   const recovered = options.recoverArchive === true ? await recoverArchive(dataDir, surroundings) : [];
-  return { checks: [...recovered, ...(options.data === true ? await checkData(dataDir, surroundings) : [])] };
+  const checked = checksData(options) ? await checkData(dataDir, surroundings, options.acceptDamage === true) : [];
+  return { checks: [...recovered, ...checked] };
 }
 
 async function examine(call: Call): Promise<Examination> {

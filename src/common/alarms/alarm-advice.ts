@@ -59,7 +59,7 @@ export const alarmAdvice = {
     'the alarm clears when the peer reconnects; if the peer stays offline, run `runnel confirmstate` before the HTLCs need a force close, but only if you are sure that the data was not restored from a backup or snapshot and that no database commit was lost',
   /** The record of a payment in flight cannot be read. */
   payment_damaged:
-    'ask the payee whether the payment arrived before you pay another invoice for it; check the disk, and if it is faulty, stop the node and move its whole data folder to another disk',
+    'ask the payee whether the payment arrived before you pay another invoice for it, and then run `runnel doctor --accept-damage`; check the disk, and if it is faulty, stop the node and move its whole data folder to another disk',
   /** Stored rows are damaged. The node has skipped each of them, or has corrected it by its checksum. */
   rows_damaged:
     'run `runnel doctor --data`, which finds all damaged rows and says what to do about each; check the disk, and if it is faulty, stop the node and move its whole data folder to another disk',

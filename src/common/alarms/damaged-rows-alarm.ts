@@ -23,8 +23,9 @@ export class DamagedRowsAlarm {
    * Create this before any component reads the database. It listens until `stopping` is aborted, since a database that
    * stays open would otherwise keep the whole stopped node in memory.
    */
-  constructor(database: Database, logger: Logger, stopping: AbortSignal) {
+  constructor(database: Database, logger: Logger, stopping: AbortSignal, accepted?: ReadonlySet<string>) {
     const stop = onDamagedRow(database, (row) => {
+      if (accepted?.has(row.name) === true && !row.isCorrected) return;
       if (this.#rows.has(row.name) || this.#rows.size === MAX_COUNTED) return;
       this.#rows.set(row.name, row);
       logger.warn({ row: row.name }, `a damaged row was ${row.isCorrected ? 'corrected' : 'skipped'}: ${row.cause}`);

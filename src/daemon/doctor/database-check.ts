@@ -1,4 +1,4 @@
-/** Checks a data folder's whole database for `runnel doctor --data`. It only reads, so the node may be running. */
+/** Checks a data folder's whole database for `runnel doctor --data`. It only reads the database, so the node may be running. */
 import { join, resolve } from 'node:path';
 import { checkTables } from '../../adapters/sqlite/background-check.ts';
 import { ConnectedDatabase } from '../../adapters/sqlite/connected-database.ts';
@@ -9,12 +9,21 @@ import { StorageError, type Database } from '../../common/storage/database.ts';
 import { isUpToDate } from '../../common/storage/migrations.ts';
 import { counted } from '../../common/text.ts';
 import { NODE_MIGRATIONS } from '../../features/all/node.ts';
+import { BLOCK_TABLES } from '../../lightning/chain/stored-block.ts';
 import { DATABASE_FILE } from '../data-files.ts';
+import { addAcceptedDamage, readAcceptedDamage } from './accepted-damage.ts';
 import { failed, ok, warning, type Finding } from './finding.ts';
 import { adviceFor } from './row-advice.ts';
 import { ROW_CHECKS } from './row-checks.ts';
 
 type OnProgress = (done: number, total: number) => void;
+
+interface Acceptance {
+  /** The names of the rows that the owner has accepted before. */
+  readonly accepted?: ReadonlySet<string>;
+  /** Given if the owner accepts the rows that this check finds. */
+  readonly accept?: ((names: readonly string[]) => void) | undefined;
+}
 
 /** Beyond this many damaged rows of one table, we report only their number. */
 const MAX_LISTED = 20;
@@ -22,12 +31,13 @@ const CHECK_DISK = 'check the disk, and if it is faulty, stop the node and move 
 const AFTER_ACCIDENT = '"After an accident" in docs/operating/backup.md';
 
 /** Returns one `ok` finding if the database is sound, and otherwise one finding for each problem. */
-export async function checkDatabase(dataDir: string, onProgress: OnProgress): Promise<Finding[]> {
+export async function checkDatabase(dataDir: string, onProgress: OnProgress, accepts = false): Promise<Finding[]> {
   const path = resolve(join(dataDir, DATABASE_FILE));
   let database: Database | undefined;
   try {
     database = new ConnectedDatabase(openCheckedFile(path, true, undefined), path, true);
-    return findingsOf(database, onProgress);
+    const accept = accepts ? (names: readonly string[]): void => addAcceptedDamage(dataDir, names) : undefined;
+    return findingsOf(database, onProgress, { accepted: readAcceptedDamage(dataDir), accept });
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
     if (error.code !== 'storage_damaged') return [failed(error.message, 'correct that, and repeat the check')];
@@ -39,7 +49,11 @@ export async function checkDatabase(dataDir: string, onProgress: OnProgress): Pr
   }
 }
 
-export function findingsOf(database: Database, onProgress: OnProgress): Finding[] {
+export function findingsOf(
+  database: Database,
+  onProgress: OnProgress,
+  { accepted, accept }: Acceptance = {},
+): Finding[] {
   onProgress(0, 1);
   // This throws if a restart could not repair the file.
   const damage = damageOf(database);
@@ -68,22 +82,42 @@ export function findingsOf(database: Database, onProgress: OnProgress): Finding[
   } finally {
     stop();
   }
-  if (damaged.size === 0) return [ok(`no damage was found in ${counted(done, 'row')}`)];
-  const tables = new Set([...damaged.values()].map(({ table }) => table));
-  return [...tables].flatMap((table) => ofTable([...damaged.values()].filter((row) => row.table === table)));
+  const rows = [...damaged.values()].filter(({ name, isCorrected }) => isCorrected || accepted?.has(name) !== true);
+  const apart = rows.length < damaged.size ? `, apart from ${counted(damaged.size - rows.length, 'accepted row')}` : '';
+  if (rows.length === 0) return [ok(`no damage was found in ${counted(done, 'row')}${apart}`)];
+  const names = rows.filter(isAcceptable).map(({ name }) => name);
+  const findings = [...new Set(rows.map(({ table }) => table))].flatMap((table) =>
+    ofTable(
+      rows.filter((row) => row.table === table),
+      accept !== undefined && !isNeededToStart(table) ? warning : failed,
+    ),
+  );
+  if (names.length === 0) return findings;
+  accept?.(names);
+  const count = counted(names.length, 'row');
+  const next = accept
+    ? warning(`you have accepted the damage of ${count}`, 'restart the node to clear its alarms')
+    : warning(`${count} will stay damaged`, 'once you have followed the advice, run `runnel doctor --accept-damage`');
+  return [...findings, next];
 }
 
-function ofTable(rows: readonly DamagedRow[]): Finding[] {
+const isNeededToStart = (table: string): boolean => BLOCK_TABLES.some((each) => each === table);
+const isAcceptable = ({ table, isCorrected }: DamagedRow): boolean => !isCorrected && !isNeededToStart(table);
+
+function ofTable(rows: readonly DamagedRow[], unreadable: typeof failed): Finding[] {
   const listed = rows
     .slice(0, MAX_LISTED)
     .map(({ table, name, cause, isCorrected }) =>
       isCorrected
         ? warning(`${name}: ${cause}, which the node corrects by the row's checksum`, CHECK_DISK)
-        : failed(`${name}: ${cause}`, adviceFor(table)),
+        : unreadable(`${name}: ${cause}`, adviceFor(table)),
     );
   const [next] = rows.slice(MAX_LISTED);
   if (next === undefined) return listed;
-  return [...listed, failed(`${next.table} has ${counted(rows.length - MAX_LISTED, 'more damaged row')}`, CHECK_DISK)];
+  return [
+    ...listed,
+    unreadable(`${next.table} has ${counted(rows.length - MAX_LISTED, 'more damaged row')}`, CHECK_DISK),
+  ];
 }
 
 function countRows(database: Database): number {

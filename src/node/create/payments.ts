@@ -5,6 +5,7 @@ import { nodeName } from '../../api/answers/channels/shown-channel.ts';
 import { expiryEntry, paymentEntry } from '../../api/answers/events/feed-events.ts';
 import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api/answers/events/payment-events.ts';
 import type { ChainParts, ChannelParts, CoreParts, NetworkParts, NodeOptions } from '../../api/core-parts.ts';
+import { rowNameOf } from '../../common/storage/damaged-rows.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { PaymentService } from '../../lightning/payments/payment-service.ts';
@@ -132,6 +133,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
   });
   database.migrate('books', booksMigrations);
   for (const hash of payments.damagedPayments().map((each) => hexOf(each))) {
+    if (options.acceptedDamage?.has(rowNameOf(['payments', hash])) === true) continue;
     const message = `the record of the payment ${hash} is damaged, so the node cannot determine its outcome`;
     alarms.raise('payment_damaged', hash, { message });
   }

@@ -5,6 +5,8 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { archiveFilesIn } from '../../../src/adapters/files/archive-files.ts';
 import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import { readAcceptedDamage } from '../../../src/daemon/doctor/accepted-damage.ts';
+import { NODE_MIGRATIONS } from '../../../src/features/all/node.ts';
 import { dataDir, makeFolder, runnel, stop } from '../../harness/cli/in-process.ts';
 
 beforeEach(makeFolder);
@@ -64,5 +66,39 @@ it('names a folder that is missing, and a node that is on another machine', asyn
   expect(await runnel('--host', 'node.invalid', 'doctor', '--data')).toMatchObject({
     status: 2,
     stderr: expect.stringContaining("the node's own machine"),
+  });
+});
+
+it('accepts the damaged rows that it finds, keeps them, and still fails for new damage', async () => {
+  const path = join(dataDir, 'runnel.db');
+  const database = openDatabase({ path });
+  onTestFinished(() => database.close());
+  for (const [component, list] of Object.entries(NODE_MIGRATIONS)) database.migrate(component, list);
+  const damage = (htlc: string) => database.run('INSERT INTO missed_htlcs VALUES (?, -77, 1, 1, NULL, NULL)', htlc);
+  damage('first');
+  expect(await runnel('doctor', '--data')).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/FAILED.*missed_htlcs\/first[^]*`runnel.* doctor --accept-damage`/),
+  });
+  expect(await runnel('doctor', '--accept-damage')).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/^warning.*missed_htlcs\/first[^]*restart/),
+  });
+  expect(await runnel('doctor', '--data', '--strict')).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining('apart from 1 accepted row'),
+  });
+  expect([database.all('SELECT 1 FROM missed_htlcs').length, [...readAcceptedDamage(dataDir)]]).toEqual([
+    1,
+    ['missed_htlcs/first'],
+  ]);
+
+  damage('second');
+  const { status, stdout } = await runnel('doctor', '--data');
+  expect([status, stdout.includes('/first'), stdout.includes('/second')]).toEqual([1, false, true]);
+  database.run("INSERT INTO chain_tip (id, height, hash, checksum) VALUES (0, 7, 'nonsense', 77)");
+  expect(await runnel('doctor', '--accept-damage')).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/FAILED.*chain_tip/),
   });
 });

@@ -1,0 +1,26 @@
+// @module-tag long
+import { expect, it } from 'vitest';
+import { meshOf, restart } from '../harness/storage/busy-node.ts';
+
+it('raises no alarm for an accepted row, but never pays its invoice again, and reports other rows', async () => {
+  const busy = await meshOf();
+  const { alice, bob } = busy;
+  const alarms = () => bob.node.alarms.list().filter(({ code }) => code.endsWith('damaged'));
+  const { invoice, paymentHash } = await busy.call(alice, 'holdinvoice', { amountMsat: 2_000_000n });
+  await busy.pay(bob, invoice);
+  await busy.call(bob, 'offer', { description: 'bun' });
+  await restart(busy, "UPDATE payment_parts SET route = 'nonsense'");
+  await busy.call(alice, 'settleinvoice', { paymentHash });
+  expect(alarms().map(({ code }) => code)).toEqual(['rows_damaged', 'payment_damaged']);
+
+  const row = `payments/${paymentHash}`;
+  bob.options = { ...bob.options, acceptedDamage: new Set([row]) };
+  await restart(busy);
+  await expect(busy.pay(bob, invoice)).rejects.toMatchObject({ code: 'storage_damaged' });
+  expect(await busy.call(bob, 'payments', {})).toMatchObject({ skippedRows: [row] });
+  expect(alarms()).toEqual([]);
+
+  await restart(busy, "UPDATE offers SET text = 'nonsense'");
+  await busy.call(bob, 'offers', {});
+  expect(alarms()).toMatchObject([{ message: expect.stringContaining('has 1 damaged row: offers/') }]);
+});
