@@ -124,6 +124,17 @@ describe('a peer that opens a channel stream and breaks the rules', () => {
     expect(connection.status).toBe('open');
   });
 
+  it('replaces its link with one from a peer that has restarted with its clock set back', async () => {
+    const [node, raw] = [await victim(), await rawNode()];
+    const nowMicros = Date.now() * 1_000;
+    await open(raw, node, hello(nowMicros));
+    await until(() => expect(node.events).toHaveLength(1));
+    await open(raw, node, hello(nowMicros - 40 * 86_400e6));
+    await until(() =>
+      expect(reasons(node)).toEqual(['+in', '-connection_lost: the peer opened another connection', '+in']),
+    );
+  });
+
   it('cannot upset a node with any bytes at all', async () => {
     const node = await victim({ maxInboundPerSecond: 1_000 });
     const raw = await rawNode();

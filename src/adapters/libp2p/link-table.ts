@@ -24,6 +24,12 @@ export interface LinkTableOptions {
   disconnectPeer(nodeId: NodeId, gently: boolean): Promise<void>;
 }
 
+/**
+ * Sequences follow the sender's clock, and a hello times out sooner than this. A hello that seems older has not crossed
+ * ours: the peer has restarted with its clock set back.
+ */
+const MAX_CROSSING_MICROSECONDS = 60_000_000n;
+
 /** The link that a pair uses. */
 interface Established {
   readonly link: PeerLink;
@@ -187,7 +193,8 @@ export class LinkTable {
       return;
     }
     const peer = this.#peer(nodeId);
-    const overtaken = peer.up !== undefined && sequence <= peer.up.peerSequence;
+    const age = peer.up === undefined ? -1n : peer.up.peerSequence - sequence;
+    const overtaken = age >= 0n && age <= MAX_CROSSING_MICROSECONDS;
     const crossedAndLost = peer.own?.link !== undefined && this.#options.nodeId < nodeId;
     if (this.#stopped || overtaken || crossedAndLost) {
       link.send([encodeAnswer({ taken: false, sequence: this.#nextSequence() })]);

@@ -31,6 +31,10 @@ export interface ReservationsOptions {
 const FIRST_WAIT_MS = 2_500;
 const LONGEST_WAIT_MS = 30_000;
 const RENEWAL_MS = 30_000;
+
+/** A time that is further away than the whole wait shows that the clock was set back. */
+const isDue = (clock: Clock, atMs: number, waitMs: number): boolean =>
+  clock.now() >= atMs || atMs - clock.now() > waitMs;
 const MAX_ADDRESSES_PER_RELAY = 3;
 const MAX_CANDIDATES = 8;
 
@@ -111,7 +115,7 @@ export class Reservations {
     const { clock, mayAsk } = this.#options;
     for (const [nodeId, { connection, renewAtMs }] of this.#held) {
       if (!mayAsk(nodeId)) this.#lose(nodeId);
-      else if (clock.now() >= renewAtMs && !this.#asked.has(nodeId)) void this.#ask(nodeId, connection);
+      else if (isDue(clock, renewAtMs, RENEWAL_MS) && !this.#asked.has(nodeId)) void this.#ask(nodeId, connection);
     }
     this.#seek(this.#node.getConnections());
   }
@@ -144,7 +148,7 @@ export class Reservations {
       const nodeId = nodeIdOf(remotePeer.toString());
       if (nodeId === undefined || this.isRelay(nodeId) || status !== 'open' || !connection.direct) continue;
       if (this.#refusals.get(connection)?.wasKept === false && isKept(nodeId)) this.#refusals.delete(connection);
-      if (clock.now() < (this.#refusals.get(connection)?.untilMs ?? 0)) continue;
+      if (!isDue(clock, this.#refusals.get(connection)?.untilMs ?? 0, waitOf(connection))) continue;
       if (this.#mayAskAt(nodeId, direction === 'outbound' ? remoteAddr : undefined)) void this.#ask(nodeId, connection);
     }
   }
