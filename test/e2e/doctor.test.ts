@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import type { Check } from '../../src/api/contract/doctor.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { programPath, shiftedClockUrl } from '../../src/devnet/cluster/programs.ts';
@@ -242,4 +243,20 @@ it('a node with channels is told of its liquidity, towers, fee reserve and peers
   } finally {
     await mesh.stop();
   }
+});
+
+it('raises no alarm after a restart for a damaged row that the owner has accepted', async () => {
+  const dataDir = configure((await startChain()).rpc);
+  await (await startDaemon(dataDir)).stop('SIGTERM');
+  const database = openDatabase({ path: join(dataDir, 'runnel.db') });
+  database.run("INSERT INTO missed_htlcs VALUES ('0/0', -77, 1, 0, NULL, NULL)");
+  database.close();
+  const hasAlarm = async (): Promise<boolean> =>
+    (await createClient(findApi(dataDir)!).overview({})).alarms.some(({ code }) => code === 'rows_damaged');
+  const daemon = await startDaemon(dataDir);
+  expect(await hasAlarm()).toBe(true);
+  expect((await run(['doctor', '--accept-damage'], { environment: { RUNNEL_DIR: dataDir } })).status).toBe(0);
+  await daemon.stop('SIGTERM');
+  await startDaemon(dataDir);
+  expect(await hasAlarm()).toBe(false);
 });
