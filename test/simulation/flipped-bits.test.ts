@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 /**
- * Flips a bit in every column of every table of a node that uses all features. The node must then work, or refuse to
- * start and name the table. To save time, one trial has a flip in each table. If a trial fails, we bisect its flips.
+ * Flips a bit in every column of every table of a node that uses all features. The node must then work.
+ * To save time, one trial has a flip in each table. If a trial fails, we bisect its flips.
  */
 // @module-tag long
 import { StorageError } from '../../src/common/storage/errors.ts';
@@ -22,10 +22,6 @@ import { busyImage, meshFrom, type BusyImage, type BusyMesh } from '../harness/s
 const ROUNDS = effort({ usual: 1, thorough: 20 });
 const SEED = process.env['RUNNEL_PROPERTY_SEED'] ?? '1';
 
-/** Damage in these columns looks like a missing channel or migration, so the node may refuse to start. */
-const VITAL = ['channels.channel_index', 'channels.ended', 'last_commit.channels', 'migrations.sequence'];
-const isVital = ({ table, column }: Flip): boolean => VITAL.includes(`${table}.${column}`);
-
 let image: BusyImage;
 beforeAll(async () => void (image = await busyImage()));
 
@@ -38,8 +34,7 @@ async function trial(flips: readonly Flip[]): Promise<string[]> {
     const findings = doctorsMessages(busy);
     const refusal = await refusalOf(busy);
     if (refusal === undefined) return [...(await faultsInUse(busy)), ...mesh.problems, ...missedBy(findings, busy)];
-    const isNamed = refusal.includes('damaged') && flips.some(isVital);
-    return isNamed ? [] : [`the start: ${refusal}`];
+    return [`the start: ${refusal}`];
   } finally {
     mesh.end();
   }
@@ -157,28 +152,26 @@ it('works without damage', async () => {
 });
 
 it.each(Array.from({ length: ROUNDS }, (_, round) => round))(
-  'works or refuses to start after a flipped bit in any column, round %i',
+  'works after a flipped bit in any column, round %i',
   async (round) => {
     const random = new Seeded(`flips ${SEED} ${round}`);
     const { mesh, bob } = await meshFrom(image);
-    const byTable = tablesOf(bob.database).map((table) => {
-      const flips = columnsOf(bob.database, table).flatMap(
-        (column) => drawFlip(bob.database, random, table, column) ?? [],
-      );
-      expect.soft(flips, `the test needs a row in ${table}`).not.toEqual([]);
-      return random.shuffled(flips);
-    });
+    const byTable = tablesOf(bob.database)
+      // `changed_rows` is empty between commits. A flip in a checksum and one in its row would be two flips.
+      .filter((table) => table !== 'changed_rows' && table !== 'row_checksums')
+      .map((table) => {
+        const flips = columnsOf(bob.database, table).flatMap(
+          (column) => drawFlip(bob.database, random, table, column) ?? [],
+        );
+        expect.soft(flips, `the test needs a row in ${table}`).not.toEqual([]);
+        return random.shuffled(flips);
+      });
     mesh.end();
-    // A refusal would hide the other flips of its trial.
-    const trials = byTable
-      .flat()
-      .filter(isVital)
-      .map((flip) => [flip]);
     const shared = Array.from({ length: Math.max(...byTable.map(({ length }) => length)) }, (): Flip[] => []);
-    for (const flips of byTable.map((all) => all.filter((flip) => !isVital(flip))))
+    for (const flips of byTable)
       random.shuffled(shared).forEach((each, place) => each.push(...flips.slice(place, place + 1)));
     const faults: string[] = [];
-    for (const flips of [...trials, ...shared]) faults.push(...(await bisected(flips)));
+    for (const flips of shared) faults.push(...(await bisected(flips)));
     expect(faults).toEqual([]);
   },
 );

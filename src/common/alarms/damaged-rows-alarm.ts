@@ -1,5 +1,5 @@
 import type { Logger } from '../logging.ts';
-import { onDamagedRow, type DamagedRow } from '../storage/damaged-rows.ts';
+import { acceptedNameOf, onDamagedRow, outcomeOf, type DamagedRow } from '../storage/damaged-rows.ts';
 import type { Database } from '../storage/database.ts';
 import { counted } from '../text.ts';
 import type { Alarms } from './alarms.ts';
@@ -25,10 +25,12 @@ export class DamagedRowsAlarm {
    */
   constructor(database: Database, logger: Logger, stopping: AbortSignal, accepted?: ReadonlySet<string>) {
     const stop = onDamagedRow(database, (row) => {
-      if (accepted?.has(row.name) === true && !row.isCorrected) return;
-      if (this.#rows.has(row.name) || this.#rows.size === MAX_COUNTED) return;
+      if (accepted?.has(acceptedNameOf(row)) === true) return;
+      const known = this.#rows.get(row.name);
+      const isWorse = known !== undefined && outcomeOf(known) !== 'skipped' && outcomeOf(row) === 'skipped';
+      if (!isWorse && (known !== undefined || this.#rows.size === MAX_COUNTED)) return;
       this.#rows.set(row.name, row);
-      logger.warn({ row: row.name }, `a damaged row was ${row.isCorrected ? 'corrected' : 'skipped'}: ${row.cause}`);
+      logger.warn({ row: row.name }, `a damaged row was ${outcomeOf(row)}: ${row.cause}`);
       this.#raise();
     });
     stopping.addEventListener('abort', stop, { once: true });
@@ -42,12 +44,12 @@ export class DamagedRowsAlarm {
 
   #raise(): void {
     const rows = [...this.#rows.values()];
-    const named = rows
-      .slice(0, MAX_NAMED)
-      .map(({ name, isCorrected }) => `${name} (${isCorrected ? 'corrected' : 'skipped'})`);
+    const named = rows.slice(0, MAX_NAMED).map((row) => `${row.name} (${outcomeOf(row)})`);
     const more = rows.length > MAX_NAMED ? `, and ${rows.length - MAX_NAMED} more that the log names` : '';
     const message = `the database has ${counted(rows.length, 'damaged row')}: ${named.join(', ')}${more}`;
-    const isMild = rows.every(({ table, isCorrected }) => isCorrected || RECORDS.test(table));
+    const isMild = rows.every(
+      ({ table, isCorrected, isUsed }) => isCorrected || (isUsed !== true && RECORDS.test(table)),
+    );
     this.#alarms?.raise('rows_damaged', 'database', { message, isMild });
   }
 }

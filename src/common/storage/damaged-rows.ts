@@ -19,7 +19,15 @@ export interface DamagedRow {
   readonly cause: string;
   /** True if the row was read in full, because its checksum located the flipped bit. */
   readonly isCorrected: boolean;
+  /** True if only the checksum shows the damage. The node still uses such a row if it can be decoded. */
+  readonly isUsed?: boolean;
 }
+
+export const outcomeOf = ({ isCorrected, isUsed }: DamagedRow): string =>
+  isCorrected ? 'corrected' : isUsed === true ? 'found' : 'skipped';
+
+/** The owner accepts a corrected row under another name, so that worse damage to that row raises an alarm again. */
+export const acceptedNameOf = ({ name, isCorrected }: DamagedRow): string => (isCorrected ? `${name}/corrected` : name);
 
 /** This is not a `StorageError`, because that class shuts down the node. */
 export class DamagedRowError extends RunnelError {
@@ -50,8 +58,8 @@ export async function notingSkipped<Value>(
   tables: RegExp = /^/,
 ): Promise<[value: Value, skipped: string[]]> {
   const skipped = new Set<string>();
-  const stop = onDamagedRow(database, ({ table, name, isCorrected }) => {
-    if (!isCorrected && tables.test(table)) skipped.add(name);
+  const stop = onDamagedRow(database, (row) => {
+    if (outcomeOf(row) === 'skipped' && tables.test(row.table)) skipped.add(row.name);
   });
   try {
     return [await work(), [...skipped]];
@@ -76,8 +84,14 @@ const keyText = (value: SqlValue | undefined): string =>
 
 export const rowNameOf = (id: RowId): string => id.map(keyText).join('/');
 
-export function reportDamage(database: Database, id: RowId, cause: string, isCorrected = false): DamagedRow {
-  const row = { table: id[0], name: rowNameOf(id), cause, isCorrected };
+export function reportDamage(
+  database: Database,
+  id: RowId,
+  cause: string,
+  isCorrected = false,
+  isUsed = false,
+): DamagedRow {
+  const row = { table: id[0], name: rowNameOf(id), cause, isCorrected, ...(isUsed && { isUsed }) };
   for (const listener of listeners.get(database) ?? []) listener(row);
   return row;
 }

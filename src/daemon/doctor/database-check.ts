@@ -4,11 +4,15 @@ import { checkTables } from '../../adapters/sqlite/background-check.ts';
 import { ConnectedDatabase } from '../../adapters/sqlite/connected-database.ts';
 import { openCheckedFile } from '../../adapters/sqlite/database-file.ts';
 import { damageOf } from '../../adapters/sqlite/repair.ts';
-import { onDamagedRow, type DamagedRow } from '../../common/storage/damaged-rows.ts';
+import { atOnce } from '../../common/runtime/slices.ts';
+import { acceptedNameOf, onDamagedRow, reportDamage, type DamagedRow } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { isUpToDate } from '../../common/storage/migrations.ts';
+import { isReported } from '../../common/storage/row-checksums/correct-row.ts';
+import { CoveredTables } from '../../common/storage/row-checksums/covered-table.ts';
+import { causeOf, findDamage, findSuspects } from '../../common/storage/row-checksums/find-damage.ts';
 import { counted } from '../../common/text.ts';
-import { NODE_MIGRATIONS } from '../../features/all/node.ts';
+import { NODE_CHECKSUMS, NODE_MIGRATIONS } from '../../features/all/node.ts';
 import { BLOCK_TABLES } from '../../lightning/chain/stored-block.ts';
 import { DATABASE_FILE } from '../data-files.ts';
 import { addAcceptedDamage, readAcceptedDamage } from './accepted-damage.ts';
@@ -73,19 +77,23 @@ export function findingsOf(
     ];
 
   const damaged = new Map<string, DamagedRow>();
-  const stop = onDamagedRow(database, (row) => damaged.set(row.name, row));
+  const stop = onDamagedRow(database, (row) => {
+    // A reader may reject a row that the node will correct before it reads it.
+    if (damaged.get(row.name)?.isCorrected !== true) damaged.set(row.name, row);
+  });
   const total = countRows(database);
   let done = 0;
   try {
+    compareChecksums(database);
     for (const { rows } of checkTables(database, {}, () => {}, { readers: ROW_CHECKS, withIndexes: false }))
       onProgress(Math.min((done += rows), total), total);
   } finally {
     stop();
   }
-  const rows = [...damaged.values()].filter(({ name, isCorrected }) => isCorrected || accepted?.has(name) !== true);
+  const rows = [...damaged.values()].filter((row) => accepted?.has(acceptedNameOf(row)) !== true);
   const apart = rows.length < damaged.size ? `, apart from ${counted(damaged.size - rows.length, 'accepted row')}` : '';
   if (rows.length === 0) return [ok(`no damage was found in ${counted(done, 'row')}${apart}`)];
-  const names = rows.filter(isAcceptable).map(({ name }) => name);
+  const names = rows.filter(isAcceptable).map(acceptedNameOf);
   const findings = [...new Set(rows.map(({ table }) => table))].flatMap((table) =>
     ofTable(
       rows.filter((row) => row.table === table),
@@ -102,7 +110,21 @@ export function findingsOf(
 }
 
 const isNeededToStart = (table: string): boolean => BLOCK_TABLES.some((each) => each === table);
-const isAcceptable = ({ table, isCorrected }: DamagedRow): boolean => !isCorrected && !isNeededToStart(table);
+/** The node rewrites a row that `row_checksums` corrects, so that damage ends by itself. */
+const isAcceptable = ({ table, isCorrected, isUsed }: DamagedRow): boolean =>
+  isCorrected ? isUsed !== true : !isNeededToStart(table);
+
+function compareChecksums(database: Database): void {
+  const tables = new CoveredTables(database, NODE_CHECKSUMS);
+  const suspects = atOnce(findSuspects(database, tables, true));
+  database.reading(() => {
+    for (const damage of findDamage(database, tables, suspects)) {
+      const isCorrected = damage.original !== undefined;
+      if (isReported(database, damage, isCorrected))
+        reportDamage(database, damage.id, causeOf(damage), isCorrected, true);
+    }
+  });
+}
 
 function ofTable(rows: readonly DamagedRow[], unreadable: typeof failed): Finding[] {
   const listed = rows

@@ -17,7 +17,7 @@ import { connectionRows, metadataRows } from '../../features/nwc/store.ts';
 import { reservationRows } from '../../features/selling/reservations.ts';
 import { saleRows } from '../../features/selling/sale-store.ts';
 import { deliveryRows, webhookRows } from '../../features/webhooks/webhook-store.ts';
-import { missedRows } from '../../lightning/chain/missed-blocks.ts';
+import { missedBlockRows } from '../../lightning/chain/missed-blocks.ts';
 import { seenRows } from '../../lightning/chain/seen-commitments.ts';
 import { BLOCK_TABLES, blockRows } from '../../lightning/chain/stored-block.ts';
 import { channelRows, journalRows } from '../../lightning/channels/channel-rows.ts';
@@ -102,7 +102,7 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   journalRows,
   pastHtlcRows,
   seenRows,
-  missedRows,
+  missedBlockRows,
   sweepRows,
   missedRows,
   streamRows,

@@ -28,7 +28,7 @@ interface Row {
   readonly has_missed_reorg: number;
 }
 
-export const missedRows = plainRows<Row>('missed_blocks', ['channel_index']);
+export const missedBlockRows = plainRows<Row>('missed_blocks', ['channel_index']);
 
 /** Remembers across a restart which channels need a rescan. */
 export class MissedBlocks {
@@ -39,7 +39,7 @@ export class MissedBlocks {
   }
 
   all(): Missed[] {
-    return missedRows.all(this.#database, this.#database.all('SELECT * FROM missed_blocks')).map((row) => ({
+    return missedBlockRows.all(this.#database, this.#database.all('SELECT * FROM missed_blocks')).map((row) => ({
       channelIndex: row.channel_index,
       height: row.height,
       hasMissedReorg: row.has_missed_reorg === 1,

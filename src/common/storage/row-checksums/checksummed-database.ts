@@ -13,9 +13,9 @@ import { crcOf } from '../checksum.ts';
 import { reportDamage } from '../damaged-rows.ts';
 import { atomically, type Database, type Migration, type SqlParameter } from '../database.ts';
 import { hasTable } from '../last-commit.ts';
-import { correct, wasWritten } from './correct-row.ts';
+import { correct, isReported } from './correct-row.ts';
 import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, triggerNameOf, type ChecksumRules } from './covered-table.ts';
-import { causeOf, findDamage, findSuspects, isRenumbered, suspectsAt } from './find-damage.ts';
+import { causeOf, findDamage, findSuspects, suspectsAt } from './find-damage.ts';
 import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
 
 const CHECK_INTERVAL_MS = 60 * 60_000;
@@ -124,10 +124,10 @@ export class ChecksummedDatabase implements Database {
     const reports = this.transaction(() =>
       findDamage(this, this.#tables, suspects).flatMap((damage) => {
         const isCorrected = correct(this, damage);
-        return (isCorrected ? isRenumbered(damage) : wasWritten(this, damage)) ? [] : { damage, isCorrected };
+        return isReported(this, damage, isCorrected) ? { damage, isCorrected } : [];
       }),
     );
-    for (const { damage, isCorrected } of reports) reportDamage(this, damage.id, causeOf(damage), isCorrected);
+    for (const { damage, isCorrected } of reports) reportDamage(this, damage.id, causeOf(damage), isCorrected, true);
   }
 
   #writeChecksums(): void {

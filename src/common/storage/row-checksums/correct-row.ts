@@ -40,8 +40,15 @@ export function correct(database: Database, { row, entry, original }: Damage): b
   return true;
 }
 
+export const isReported = (database: Database, damage: Damage, isCorrected: boolean): boolean =>
+  !(isCorrected ? isRenumbered(damage) : wasWritten(database, damage));
+
+/** The rows of a table without a key may get other rowids when the database is copied, which is no damage. */
+const isRenumbered = ({ row, entry }: Damage): boolean =>
+  row?.table.key[0] === 'rowid' && entry?.list === row.table.name && crcOf(bytesOf(row.cells)) === entry.checksum;
+
 /** Returns true if SQL from outside the node has changed the row, so that the row may rightly differ from its checksum. */
-export function wasWritten(database: Database, { row, entry }: Damage): boolean {
+function wasWritten(database: Database, { row, entry }: Damage): boolean {
   if (entry !== undefined)
     return database.get(`SELECT 1 FROM row_checksums c WHERE ${IS_NOTED} AND ${ENTRY_ID} = ?`, entry.id) !== undefined;
   if (row === undefined) return false;

@@ -167,7 +167,3 @@ export const causeOf = ({ row, entry, original }: Damage): string => {
   if (row === undefined) return 'a row is missing';
   return entry === undefined ? 'it has no checksum' : 'it does not match its checksum';
 };
-
-/** The rows of a table without a key may get other rowids when the database is copied, which is no damage. */
-export const isRenumbered = ({ row, entry }: Damage): boolean =>
-  row?.table.key[0] === 'rowid' && entry?.list === row.table.name && crcOf(bytesOf(row.cells)) === entry.checksum;
