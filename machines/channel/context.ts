@@ -1,3 +1,4 @@
+import { peerText } from '../../protocols/wire/peer-text.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
 import type { ChannelData, Funding, NegotiatedChannel } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
@@ -36,14 +37,14 @@ export interface Step {
  */
 export function negotiated(data: ChannelData): NegotiatedChannel {
   if (data.remote === undefined)
-    throw new ChannelViolation('channel_not_negotiated', 'expected the peer to have declared its parameters');
+    throw new ChannelViolation('channel_not_negotiated', peerText`expected the peer to have declared its parameters`);
   return data as NegotiatedChannel;
 }
 
 /** Returns the funding outpoint. Throws if the outpoint is not known yet, for example before funding_created. */
 export function fundingOf(channel: NegotiatedChannel): Funding {
   if (channel.funding === undefined)
-    throw new ChannelViolation('funding_unknown', 'expected the funding outpoint to be known');
+    throw new ChannelViolation('funding_unknown', peerText`expected the funding outpoint to be known`);
   return channel.funding;
 }
 

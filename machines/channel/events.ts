@@ -1,5 +1,6 @@
 import type { Msat, Sat, Txid } from '../../protocols/units.ts';
 import { messageTables, type Message } from '../../protocols/wire/messages.ts';
+import type { PeerText } from '../../protocols/wire/peer-text.ts';
 import type { HtlcRemoval } from '../htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../onchain/output.ts';
 import type { ChannelFailure, FoundSplice, Funding } from './data.ts';
@@ -55,10 +56,10 @@ export type ExternalChannelEvent =
    * The channel will not be funded. Possible causes:
    * - The wallet has insufficient funds.
    * - Another channel in the same batch failed.
-   * - We rejected a dual-funded open.
+   * - We rejected a dual-funded open, or the funding outpoint that the peer named.
    * - An input of a dual-funded channel's funding transaction was double-spent.
    */
-  | { readonly type: 'fundingUnavailable'; readonly reason: string }
+  | ({ readonly type: 'fundingUnavailable' } & Refusal)
   /** This RBF attempt of a dual-funded channel has confirmed. A `fundingDepth` event follows. */
   | { readonly type: 'attemptConfirmed'; readonly txid: Txid }
   | FundingFound
@@ -90,7 +91,7 @@ export type ExternalChannelEvent =
    */
   | ({ readonly type: 'spliceApproved'; readonly part?: OwnPart | undefined } & SpliceCheck)
   /** Aborts the splice attempt, unless we have already signed its transaction. */
-  | { readonly type: 'abortSplice'; readonly reason: string }
+  | ({ readonly type: 'abortSplice' } & Refusal)
   /** The wallet has released the UTXOs of our splice, because the peer took too long to sign. */
   | { readonly type: 'spliceCoinsFreed' }
   /** The peer's signatures arrived after `spliceCoinsFreed`, and the wallet has reserved the splice's UTXOs again. */
@@ -108,6 +109,14 @@ export type ExternalChannelEvent =
   | { readonly type: 'forceClose' }
   /** All events of the current turn have been processed. We now sign the pending updates with one commitment_signed. */
   | { readonly type: 'turnEnded' };
+
+/** Why the node does not go on with a funding transaction or a splice. */
+export interface Refusal {
+  /** The full cause, which only the owner sees. */
+  readonly reason: string;
+  /** What the peer may know of the cause. Without it, the peer gets a text that names no cause. */
+  readonly peerText?: PeerText | undefined;
+}
 
 /** The user requests a mutual close, or a new feerate for a close that is being negotiated. */
 export interface CloseCommand {
@@ -235,7 +244,7 @@ export interface AddHtlcCommand {
  */
 export type InternalChannelEvent =
   | { readonly type: 'dropConnection' }
-  | { readonly type: 'fail'; readonly failure: ChannelFailure }
+  | { readonly type: 'fail'; readonly failure: ChannelFailure; readonly peerText?: PeerText | undefined }
   | { readonly type: 'fallBehind'; readonly failure: ChannelFailure }
   /** All retransmissions are done, so new messages may follow. */
   | { readonly type: 'reestablished' }

@@ -1,5 +1,5 @@
 /** Builds the reason for a channel failure, and the `error` and `warning` messages that we send to the peer. */
-import { fromString } from 'uint8arrays';
+import { peerText, printable, type PeerText } from '../../protocols/wire/peer-text.ts';
 import { printableText } from '../../protocols/wire/text.ts';
 import { channelIdOf, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
@@ -67,35 +67,46 @@ export function failureOf(event: ChannelEvent): ChannelFailure {
   return { code: 'connection_lost', reason: 'the connection was lost before the channel was funded', by: 'remote' };
 }
 
+const DATA_LOST = peerText`this node has lost the state of the channel, and asks for it to be closed with your latest commitment`;
+
+/** What the peer is told of a failure, by its code. The failure's `reason` is for the owner alone. */
+const ERROR_TEXTS: Readonly<Record<string, PeerText>> = {
+  [FORCED]: peerText`this node was told to close the channel without its peer`,
+  data_lost: DATA_LOST,
+  fallen_behind: DATA_LOST,
+  fulfilment_deadline: peerText`an HTLC that we fulfilled was not removed in time`,
+  funding_double_spent: peerText`an input of the funding transaction was double-spent`,
+  funding_spent: peerText`the funding output was spent without a mutual close`,
+  funding_unavailable: peerText`this node cannot go on with the opening`,
+  htlc_timed_out: peerText`an HTLC that we offered has expired`,
+  opening_timed_out: peerText`the peer did not go on with the opening in time`,
+  wrong_funding: peerText`the funding output does not pay the agreed amount to the agreed script`,
+};
+
 /**
  * Sends an `error`, which names the channel and says in printable text what was wrong (BOLT 1, "The error and warning
  * Messages").
  */
-export function errorMessage({ data }: ChannelContext, failure: ChannelFailure): Step {
+export function errorMessage(
+  { data }: ChannelContext,
+  { code }: ChannelFailure,
+  text: PeerText = ERROR_TEXTS[code] ?? peerText`the channel has failed`,
+): Step {
   return {
-    effects: [
-      { type: 'send', message: { type: 'error', channelId: channelIdOf(data), data: printable(failure.reason) } },
-    ],
+    effects: [{ type: 'send', message: { type: 'error', channelId: channelIdOf(data), data: printable(text) } }],
   };
 }
 
 /** Sends a `warning` and then closes the connection (BOLT 1, "The error and warning Messages"). */
 export function warn({ data }: ChannelContext, violation: ChannelViolation): Step {
-  return { effects: [warning(data, violation.message), { type: 'disconnect', reason: violation.message }] };
+  return { effects: [warning(data, violation.peerText), { type: 'disconnect', reason: violation.message }] };
 }
 
 /**
  * Returns an effect that sends a `warning`. The effect does not fail the channel or close the connection
  * (BOLT 1, "The error and warning Messages").
  */
-export const warning = (data: ChannelData, reason: string): ChannelEffect => ({
+export const warning = (data: ChannelData, text: PeerText): ChannelEffect => ({
   type: 'send',
-  message: { type: 'warning', channelId: channelIdOf(data), data: printable(reason) },
+  message: { type: 'warning', channelId: channelIdOf(data), data: printable(text) },
 });
-
-const MAX_TEXT_BYTES = 1_000;
-
-/** Converts `reason` to printable ASCII, as BOLT 1 expects in errors and warnings, and truncates the result. */
-export function printable(reason: string): Uint8Array {
-  return fromString(reason.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_TEXT_BYTES), 'ascii');
-}

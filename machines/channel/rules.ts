@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
-import { hexOf } from '../../protocols/hex.ts';
 import type { Message } from '../../protocols/wire/messages.ts';
+import { peerText } from '../../protocols/wire/peer-text.ts';
 import { announcementRules } from './announcement/rules.ts';
 import { cooperativeCloseRules } from './closing/rules.ts';
 import { commitmentRules } from './commitments/rules.ts';
@@ -65,7 +65,7 @@ function otherChannelViolation({ data }: ChannelContext, message: Message): Verd
       : [channelIdOf(data), 'channelId' in message ? message.channelId : undefined];
   if (got === undefined) return undefined;
   const answer = data.localSignatures === undefined ? 'error' : 'warning';
-  return must(equals(expected, got), 'wrong_channel_id', `the channel's id ${hexOf(expected)}`, hexOf(got), answer);
+  return must(equals(expected, got), 'wrong_channel_id', peerText`the channel's id ${expected}`, got, answer);
 }
 
 export function violationIn(context: ChannelContext, event: ChannelEvent): ChannelViolation | undefined {

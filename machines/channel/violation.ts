@@ -1,4 +1,5 @@
 import { RunnelError } from '../../protocols/errors.ts';
+import { peerText, type Fixed, type PeerText, type Value } from '../../protocols/wire/peer-text.ts';
 
 /**
  * A protocol violation by the peer. `answer` says whether we respond with `warning` or `error`, as the BOLTs require.
@@ -7,15 +8,19 @@ import { RunnelError } from '../../protocols/errors.ts';
  */
 export class ChannelViolation extends RunnelError {
   readonly answer: 'warning' | 'error';
+  readonly peerText: PeerText;
 
+  /** `message` is for the owner, and may say more than `text`. */
   constructor(
     code: string,
-    message: string,
+    text: PeerText,
     answer: 'warning' | 'error' = 'warning',
     details: Readonly<Record<string, unknown>> = {},
+    message: string = text,
   ) {
     super(code, message, details);
     this.answer = answer;
+    this.peerText = text;
   }
 }
 
@@ -35,25 +40,25 @@ export function firstViolation(...rules: readonly (() => Verdict)[]): Verdict {
 }
 
 /** Returns a violation with the message "expected …, got …" unless the condition holds. */
-export function must(
+export function must<Expected extends Value, Got extends Value>(
   holds: boolean,
   code: string,
-  expected: string,
-  got: bigint | number | string,
+  expected: Expected & Fixed<Expected>,
+  got: Got & Fixed<Got>,
   answer: 'warning' | 'error' = 'warning',
 ): Verdict {
-  return holds
-    ? undefined
-    : new ChannelViolation(code, `expected ${expected}, got ${got}`, answer, { expected, got: String(got) });
+  if (holds) return undefined;
+  const shown = { expected: peerText<[Expected]>`${expected}`, got: peerText<[Got]>`${got}` };
+  return new ChannelViolation(code, peerText`expected ${shown.expected}, got ${shown.got}`, answer, shown);
 }
 
 /** Runs a check, and converts a `RunnelError` into a violation. Any other error is a bug and is rethrown. */
-export function refused(answer: 'warning' | 'error', check: () => unknown): Verdict {
+export function refused(answer: 'warning' | 'error', text: PeerText, check: () => unknown): Verdict {
   try {
     check();
     return undefined;
   } catch (error) {
     if (!(error instanceof RunnelError)) throw error;
-    return new ChannelViolation(error.code, error.message, answer, error.details);
+    return new ChannelViolation(error.code, text, answer, error.details, error.message);
   }
 }

@@ -4,6 +4,7 @@ import { equals } from 'uint8arrays/equals';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import { sumOf, type Sat, type Txid } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
+import type { PeerText } from '../../protocols/wire/peer-text.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import { REPLACEABLE } from '../onchain/claim.ts';
 
@@ -57,7 +58,7 @@ export interface Construction extends ConstructionTerms {
    * How many tx_add_input and tx_add_output messages the peer has sent, and the total size of their `prevtx` fields.
    */
   readonly received: { readonly inputs: number; readonly outputs: number; readonly prevtxBytes: number };
-  readonly failure: string | undefined;
+  readonly failure: PeerText | undefined;
 }
 
 /** An input that we contribute, with the full previous transaction. */

@@ -5,6 +5,7 @@
 import { equals } from 'uint8arrays/equals';
 import { MAX_SATOSHIS, maxOf } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
+import { peerText, type PeerText } from '../../protocols/wire/peer-text.ts';
 import { REPLACEABLE } from '../onchain/claim.ts';
 import {
   addedBy,
@@ -19,7 +20,7 @@ import {
 } from './construction.ts';
 import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from './weights.ts';
 
-export type Fault = string | undefined;
+export type Fault = PeerText | undefined;
 
 /**
  * The maximum number of inputs in the transaction. The same limit applies to outputs
@@ -61,17 +62,18 @@ function isStandard(script: Uint8Array): boolean {
 /** Validates the peer's tx_add_input, tx_add_output, tx_remove_input or tx_remove_output. */
 export function changeFault(construction: Construction, message: Change): Fault {
   const { type, serialId } = message;
-  if (senderOf(construction, message) === 'local') return `the serial_id ${serialId} of ${type} has the wrong parity`;
+  if (senderOf(construction, message) === 'local')
+    return peerText`the serial_id ${serialId} of ${type} has the wrong parity`;
   const isInput = type === 'tx_add_input' || type === 'tx_remove_input';
   const present: readonly Numbered[] = isInput ? construction.inputs : construction.outputs;
   const isPresent = present.some((each) => each.serialId === serialId);
   // BOLT 2, "The tx_remove_input and tx_remove_output Messages".
   if (message.type === 'tx_remove_input' || message.type === 'tx_remove_output')
-    return isPresent ? undefined : `${type} names the serial_id ${serialId}, which is not in the transaction`;
+    return isPresent ? undefined : peerText`${type} names the serial_id ${serialId}, which is not in the transaction`;
   const kind = isInput ? 'inputs' : 'outputs';
-  if (isPresent) return `${type} repeats the serial_id ${serialId}`;
-  if (construction.received[kind] + 1 >= MAX_MESSAGES) return `expected fewer than ${MAX_MESSAGES} of ${type}`;
-  if (present.length >= MAX_COUNT) return `expected at most ${MAX_COUNT} ${kind}`;
+  if (isPresent) return peerText`${type} repeats the serial_id ${serialId}`;
+  if (construction.received[kind] + 1 >= MAX_MESSAGES) return peerText`expected fewer than ${MAX_MESSAGES} of ${type}`;
+  if (present.length >= MAX_COUNT) return peerText`expected at most ${MAX_COUNT} ${kind}`;
   return message.type === 'tx_add_input' ? inputFault(construction, message) : outputFault(construction, message);
 }
 
@@ -83,28 +85,35 @@ function inputFault(construction: Construction, message: MessageOf<'tx_add_input
   const { isInitiator, sharedInput, inputs, received } = construction;
   const { sequence, prevtx, sharedInputTxid } = message;
   const isShared = sharedInputTxid !== undefined;
-  if (sequence > REPLACEABLE) return `expected an input that signals replaceability, got the sequence ${sequence}`;
+  if (sequence > REPLACEABLE)
+    return peerText`expected an input that signals replaceability, got the sequence ${sequence}`;
   if (isShared && (isInitiator || prevtx.length > 0))
-    return 'expected the shared input from the initiator only, and without prevtx';
+    return peerText`expected the shared input from the initiator only, and without prevtx`;
   if (received.prevtxBytes + prevtx.length > MAX_PREVTX_BYTES)
-    return `expected at most ${MAX_PREVTX_BYTES} bytes of earlier transactions`;
+    return peerText`expected at most ${MAX_PREVTX_BYTES} bytes of earlier transactions`;
   const spent = spentBy(construction, message);
   if (spent === undefined)
-    return isShared ? 'the shared input is not the funding output' : 'prevtx is no transaction with that output';
+    return isShared
+      ? peerText`the shared input is not the funding output`
+      : peerText`prevtx is no transaction with that output`;
   // The peer must not add the funding output as an ordinary input. If it did, the whole channel capacity would count as
   // the peer's own contribution.
-  if (!isShared && isSameOutpoint(spent, sharedInput)) return 'expected the funding output as the shared input only';
-  if (inputs.some((each) => isSameOutpoint(each, spent))) return 'the transaction has that input already';
-  if (spent.amountSat < 0n || spent.amountSat > MAX_SATOSHIS) return `no output can hold ${spent.amountSat} sat`;
-  return isWitnessProgram(spent.script) ? undefined : 'expected a segwit input, since any other can change the txid';
+  if (!isShared && isSameOutpoint(spent, sharedInput))
+    return peerText`expected the funding output as the shared input only`;
+  if (inputs.some((each) => isSameOutpoint(each, spent))) return peerText`the transaction has that input already`;
+  if (spent.amountSat < 0n || spent.amountSat > MAX_SATOSHIS)
+    return peerText`no output can hold ${spent.amountSat} sat`;
+  return isWitnessProgram(spent.script)
+    ? undefined
+    : peerText`expected a segwit input, since any other can change the txid`;
 }
 
 /** Validates an output from the peer (BOLT 2, "The tx_add_output Message"). */
 function outputFault({ dustLimitSatoshis }: Construction, { sats, script }: MessageOf<'tx_add_output'>): Fault {
-  if (!isStandard(script)) return 'expected an output with a standard script';
+  if (!isStandard(script)) return peerText`expected an output with a standard script`;
   const minSat = isWitnessProgram(script) ? dustLimitSatoshis : maxOf(dustLimitSatoshis, LEGACY_DUST_SAT);
-  if (sats < minSat) return `expected an output of at least ${minSat} sat, got ${sats}`;
-  return sats > MAX_SATOSHIS ? `no output can hold ${sats} sat` : undefined;
+  if (sats < minSat) return peerText`expected an output of at least ${minSat} sat, got ${sats}`;
+  return sats > MAX_SATOSHIS ? peerText`no output can hold ${sats} sat` : undefined;
 }
 
 /**
@@ -113,16 +122,17 @@ function outputFault({ dustLimitSatoshis }: Construction, { sats, script }: Mess
  */
 export function completionFault(construction: Construction): Fault {
   const { isInitiator, sharedInput, sharedOutput, inputs, outputs } = construction;
-  if (Math.max(inputs.length, outputs.length) > MAX_COUNT) return `expected at most ${MAX_COUNT} inputs and outputs`;
+  if (Math.max(inputs.length, outputs.length) > MAX_COUNT)
+    return peerText`expected at most ${MAX_COUNT} inputs and outputs`;
   if (sharedInput !== undefined && !inputs.some((each) => isSameOutpoint(each, sharedInput)))
-    return 'the transaction does not spend the funding output';
+    return peerText`the transaction does not spend the funding output`;
   if (inputs.some((each, place) => inputs.findIndex((other) => isSameOutpoint(other, each)) < place))
-    return 'both sides have added the same input';
+    return peerText`both sides have added the same input`;
   const [funding, second] = outputs.filter(({ script }) => equals(script, sharedOutput.script));
   if (funding === undefined || second !== undefined || (senderOf(construction, funding) === 'local') !== isInitiator)
-    return 'expected exactly one funding output, added by the initiator';
+    return peerText`expected exactly one funding output, added by the initiator`;
   if (funding.amountSat !== sharedOutput.amountSat)
-    return `expected a funding output of ${sharedOutput.amountSat} sat, got ${funding.amountSat}`;
+    return peerText`expected a funding output of ${sharedOutput.amountSat} sat, got ${funding.amountSat}`;
   return feeFault(construction);
 }
 
@@ -140,7 +150,9 @@ function feeFault(construction: Construction): Fault {
   const weights = [...inputs.map((input) => minWeight(construction, input)), ...outputs.map(outputWeight)];
   const weight = weights.reduce((sum, each) => sum + each, isInitiator ? 0 : COMMON_WEIGHT);
   const dueSat = (BigInt(weight) * BigInt(feeratePerKw)) / 1000n;
-  return paidSat < dueSat ? `expected a fee of at least ${dueSat} sat for your part, got ${paidSat}` : undefined;
+  return paidSat < dueSat
+    ? peerText`expected a fee of at least ${dueSat} sat for your part, got ${paidSat}`
+    : undefined;
 }
 
 /**

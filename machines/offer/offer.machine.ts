@@ -1,10 +1,11 @@
 import { setup, type StateValueFrom } from 'xstate';
+import { peerText, type PeerText } from '../../protocols/wire/peer-text.ts';
 import { stepsOf, type ActorContext } from '../payment/stepping.ts';
 import type { OfferData, OfferEffect, OfferEvent } from './offer.ts';
 
 const { step, always, reportUnexpected } = stepsOf<OfferData, OfferEffect, OfferEvent>();
 
-const refuse = (reason: string) => always(() => ({ effects: [{ type: 'refuse', reason }] }));
+const refuse = (reason: PeerText) => always(() => ({ effects: [{ type: 'refuse', reason }] }));
 
 /** An offer is a code that can be paid again and again. Each payer asks for an invoice of its own (BOLT 12, "Offers"). */
 export const offerMachine = setup({
@@ -19,9 +20,9 @@ export const offerMachine = setup({
   },
   actions: {
     invoice: always(() => ({ effects: [{ type: 'invoice' }] })),
-    refuseUsed: refuse('the offer could be paid once, and is paid'),
-    refuseDisabled: refuse('the offer is no longer available'),
-    refuseExpired: refuse('the offer has expired'),
+    refuseUsed: refuse(peerText`the offer could be paid once, and is paid`),
+    refuseDisabled: refuse(peerText`the offer is no longer available`),
+    refuseExpired: refuse(peerText`the offer has expired`),
     countPayment: step('paid', ({ uses, receivedMsat }, { amountMsat }) => ({
       data: { uses: uses + 1, receivedMsat: receivedMsat + amountMsat },
     })),

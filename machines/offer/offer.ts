@@ -1,4 +1,5 @@
 import type { Msat } from '../../protocols/units.ts';
+import type { PeerText } from '../../protocols/wire/peer-text.ts';
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { offerMachine, type OfferState } from './offer.machine.ts';
 
@@ -24,7 +25,7 @@ export type OfferEffect =
   /** The node is to answer the request with an invoice, if the request keeps the offer's terms. */
   | { readonly type: 'invoice' }
   /** The node is to answer the request with an `invoice_error`. */
-  | { readonly type: 'refuse'; readonly reason: string }
+  | { readonly type: 'refuse'; readonly reason: PeerText }
   /** The node is to cancel the offer's invoices that are not paid. */
   | { readonly type: 'withdrawInvoices' }
   | Unexpected;

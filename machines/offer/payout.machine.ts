@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import { setup, type StateValueFrom } from 'xstate';
+import { peerText, type PeerText } from '../../protocols/wire/peer-text.ts';
 import { stepsOf, type ActorContext } from '../payment/stepping.ts';
 import type { PayoutData, PayoutEffect, PayoutEvent } from './payout.ts';
 
@@ -8,7 +9,7 @@ const { step, always, reportUnexpected } = stepsOf<PayoutData, PayoutEffect, Pay
 /** Each failed payment stays on disk, so whoever has the code may cause only so many. */
 export const MAX_PAYOUT_TRIES = 20;
 
-const refuse = (reason: string) => always(() => ({ effects: [{ type: 'refuse', reason }] }));
+const refuse = (reason: PeerText) => always(() => ({ effects: [{ type: 'refuse', reason }] }));
 
 /**
  * A payout is an invoice request without an offer, which other nodes call a refund: this node pays the first invoice
@@ -37,10 +38,10 @@ export const payoutMachine = setup({
       data: { problem },
       effects: [{ type: 'reportFailure' }],
     })),
-    refuseBusy: refuse('another invoice for this request is being paid'),
-    refusePaid: refuse('another invoice for this request is paid'),
-    refuseCanceled: refuse('the request is no longer available'),
-    refuseExpired: refuse('the request has expired'),
+    refuseBusy: refuse(peerText`another invoice for this request is being paid`),
+    refusePaid: refuse(peerText`another invoice for this request is paid`),
+    refuseCanceled: refuse(peerText`the request is no longer available`),
+    refuseExpired: refuse(peerText`the request has expired`),
     reportUnexpected,
   },
 }).createMachine({

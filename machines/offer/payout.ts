@@ -1,3 +1,4 @@
+import type { PeerText } from '../../protocols/wire/peer-text.ts';
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { payoutMachine, type PayoutState } from './payout.machine.ts';
 
@@ -25,7 +26,7 @@ export type PayoutEffect =
   /** The node is to begin the invoice's payment in this turn. If it cannot, the answer is `notBegun`. */
   | { readonly type: 'pay' }
   /** The node is to answer the invoice that has just come with an `invoice_error`. */
-  | { readonly type: 'refuse'; readonly reason: string }
+  | { readonly type: 'refuse'; readonly reason: PeerText }
   /** The node is to tell the sender of the invoice that was tried last that its payment has failed. */
   | { readonly type: 'reportFailure' }
   | Unexpected;

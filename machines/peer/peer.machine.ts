@@ -1,8 +1,9 @@
-import { equals, fromString } from 'uint8arrays';
+import { equals } from 'uint8arrays';
 import { and, assertEvent, assign, not, or, setup, stateIn } from 'xstate';
 import { ALL_CHANNELS } from '../../protocols/wire/bolt1.ts';
 import { combineFeatures, missingDependencies, missingRequired } from '../../protocols/wire/features.ts';
 import type { Message, MessageOf } from '../../protocols/wire/messages.ts';
+import { joined, peerText, printable, type PeerText } from '../../protocols/wire/peer-text.ts';
 
 /** A peer's machine wants these things done. The runtime does them in this order. */
 export type PeerEffect =
@@ -83,28 +84,31 @@ const isMessage = (event: PeerEvent, type: Message['type']): event is MessageEve
   event.type === 'message' && event.message.type === type;
 
 /** Returns why an `init` is refused, or undefined (BOLT 1, "The init Message"). */
-function initFault({ features, chainHash }: PeerContext, message: MessageOf<'init'>): string | undefined {
+function initFault({ features, chainHash }: PeerContext, message: MessageOf<'init'>): PeerText | undefined {
   const theirs = combined(message);
   const split = Math.max(0, theirs.length - NAMED_FEATURE_BYTES);
   if (theirs.subarray(0, split).some((byte) => (byte & REQUIRED_BITS) !== 0)) {
-    return `the peer requires features above bit ${NAMED_FEATURE_BYTES * 8 - 1}, which this node does not have`;
+    return peerText`the peer requires features above bit ${NAMED_FEATURE_BYTES * 8 - 1}, which this node does not have`;
   }
   const missing = missingRequired(theirs.subarray(split), features);
-  if (missing.length > 0) return `the peer requires features that this node does not have: ${some(missing)}`;
-  const unmet = missingDependencies(theirs).map(({ feature, dependency }) => `${feature} without ${dependency}`);
-  if (unmet.length > 0) return `the peer offers features without those that they depend on: ${some(unmet)}`;
+  if (missing.length > 0) return peerText`the peer requires features that this node does not have: ${some(missing)}`;
+  const unmet = missingDependencies(theirs).map(
+    ({ feature, dependency }) => peerText`${feature} without ${dependency}`,
+  );
+  if (unmet.length > 0) return peerText`the peer offers features without those that they depend on: ${some(unmet)}`;
   if (
     message.networks !== undefined &&
     message.networks.length > 0 &&
     !message.networks.some((network) => equals(network, chainHash))
   ) {
-    return 'the peer is on another chain';
+    return peerText`the peer is on another chain`;
   }
   return undefined;
 }
 
 /** Names at most five, which is enough for a message. */
-const some = (names: readonly string[]): string => `${names.slice(0, 5).join(', ')}${names.length > 5 ? ', …' : ''}`;
+const some = (names: readonly PeerText[]): PeerText =>
+  peerText`${joined(names.slice(0, 5), ', ')}${names.length > 5 ? ', …' : ''}`;
 
 /** Both bitfields of `init` are read as one (BOLT 1, "The init Message"). */
 const combined = ({ globalfeatures, features }: MessageOf<'init'>): Uint8Array =>
@@ -143,11 +147,11 @@ const peerSetup = setup({
     }),
     refuseInit: ({ context, event }) => {
       const init = initOf(event);
-      const reason = (init && initFault(context, init)) ?? 'init was refused';
+      const reason = (init && initFault(context, init)) ?? peerText`init was refused`;
       // The warning tells the peer why this node disconnects (BOLT 1, "The error and warning Messages").
       context.emit({
         type: 'send',
-        message: { type: 'warning', channelId: ALL_CHANNELS, data: fromString(reason, 'ascii') },
+        message: { type: 'warning', channelId: ALL_CHANNELS, data: printable(reason) },
       });
       context.emit({ type: 'disconnect', reason });
     },

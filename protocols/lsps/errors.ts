@@ -1,4 +1,5 @@
 import { RunnelError } from '../errors.ts';
+import type { PeerText } from '../wire/peer-text.ts';
 
 /** The error codes of JSON-RPC 2.0 and of bLIPs 50 to 52. */
 export const LSPS_CODES = {
@@ -16,14 +17,19 @@ export const LSPS_CODES = {
   paymentTooLarge: 203,
 } as const;
 
+/** `property` and `unrecognized` name fields of the client's request. */
+type RefusalData = Readonly<{ message?: PeerText; property?: string; unrecognized?: readonly string[] }>;
+
 /** An LSP refuses a request. Its handler throws this error, and the client's call rejects with it. */
 export class LspsRefusal extends RunnelError {
   declare readonly code: 'provider_refused';
   readonly rpcCode: number;
+  readonly peerText: PeerText;
 
-  /** `data` must be plain JSON, since it crosses the wire. */
-  constructor(rpcCode: number, message: string, data: Readonly<Record<string, unknown>> = {}) {
+  /** `text` and `data` cross the wire. `message` is for the owner. */
+  constructor(rpcCode: number, text: PeerText, data: RefusalData = {}, message: string = text) {
     super('provider_refused', message, data);
+    this.peerText = text;
     this.rpcCode = rpcCode;
   }
 }

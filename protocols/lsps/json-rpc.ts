@@ -2,6 +2,7 @@
 import { fromString } from 'uint8arrays';
 import { z } from 'zod';
 import { harmless, shortened } from '../harmless-text.ts';
+import { peerText } from '../wire/peer-text.ts';
 import { LSPS_CODES, LspsError, LspsRefusal } from './errors.ts';
 import { lspsMethods, type LspsMethod, type LspsParams, type LspsResult } from './methods.ts';
 
@@ -46,14 +47,18 @@ export function readParams<M extends LspsMethod>(method: M, params: unknown): Ls
   if (error === undefined) return data as LspsParams<M>;
   const unknown = error.issues.flatMap((issue) => (issue.code === 'unrecognized_keys' ? issue.keys : []));
   const unrecognized = unknown.slice(0, MAX_UNRECOGNIZED).map(shown);
-  throw new LspsRefusal(LSPS_CODES.invalidParams, 'Invalid params', { unrecognized, ...firstIssue(error) });
+  throw new LspsRefusal(LSPS_CODES.invalidParams, peerText`Invalid params`, {
+    unrecognized,
+    property: firstIssue(error).property,
+    message: peerText`this property is missing, unknown or invalid`,
+  });
 }
 
 /** Throws `LspsRefusal` with the LSP's sanitized message (bLIP 50, "Error Handling"), or `LspsError`. */
 export function readResult<M extends LspsMethod>(method: M, response: RpcResponse): LspsResult<M> {
   if ('error' in response) {
     const { code, message, data } = response.error;
-    throw new LspsRefusal(code, shown(data?.message ?? message).replaceAll('<', '\ufffd'));
+    throw new LspsRefusal(code, peerText`Refused`, {}, shown(data?.message ?? message).replaceAll('<', '\ufffd'));
   }
   const { data, error } = lspsMethods[method].result.safeParse(response.result);
   if (error === undefined) return data as LspsResult<M>;
@@ -67,7 +72,10 @@ export const writeRequest = <M extends LspsMethod>(requestId: string, method: M,
 export const writeResult = <M extends LspsMethod>(requestId: RequestId, method: M, result: LspsResult<M>): Uint8Array =>
   write({ id: requestId, result: z.encode<z.ZodType>(lspsMethods[method].result, result) });
 
-export const writeRefusal = (requestId: RequestId | null, { rpcCode, message, details }: LspsRefusal): Uint8Array =>
+export const writeRefusal = (
+  requestId: RequestId | null,
+  { rpcCode, peerText: message, details }: LspsRefusal,
+): Uint8Array =>
   write({
     id: requestId,
     error: { code: rpcCode, message, ...(Object.keys(details).length > 0 && { data: details }) },

@@ -1,3 +1,5 @@
+import { peerText, type PeerText } from './peer-text.ts';
+
 interface Feature {
   /** The feature's even bit, which marks it as compulsory. The odd bit `bit + 1` marks it as optional. */
   readonly bit: number;
@@ -137,11 +139,13 @@ export function namedFeatures(features: Uint8Array): string[] {
  * a peer requires such a feature, we must disconnect (BOLT 1). If a channel or node in gossip requires such a feature,
  * we must not route through that channel or node (BOLT 7).
  */
-export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] {
+export function missingRequired(theirs: Uint8Array, ours: Uint8Array): PeerText[] {
   return featureBits(theirs).flatMap((bit) => {
     if (bit % 2 === 1 || hasFeatureBit(ours, bit) || hasFeatureBit(ours, bit + 1)) return [];
     const feature = byBit.get(bit);
-    return feature?.assumed === true || feature?.isRestriction === true ? [] : [feature?.name ?? `bit ${bit}`];
+    return feature?.assumed === true || feature?.isRestriction === true
+      ? []
+      : [feature === undefined ? peerText`bit ${bit}` : peerText`${feature.name}`];
   });
 }
 

@@ -1,6 +1,7 @@
 /** Lists the parts of a node, which `src/node` makes and the API's answers use. */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Msat, NodeId } from '../../protocols/units.ts';
+import type { PeerText } from '../../protocols/wire/peer-text.ts';
 import type { Chain } from '../bitcoin/chain/chain.ts';
 import type { Sweeper } from '../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../bitcoin/wallet/wallet.ts';
@@ -105,7 +106,7 @@ export interface RemoteSigner
    * Returns why the node cannot create this many channels now, in words that a peer may read. The feerate is that of a
    * peer's `open_channel`.
    */
-  refuseChannels(count: number, feeratePerKw?: number): string | undefined;
+  refuseChannels(count: number, feeratePerKw?: number): PeerText | undefined;
   /** Makes the methods refuse what the signer cannot validate. */
   limit<Api extends NodeApi>(api: Api): Api;
   info(): SignerInfo;

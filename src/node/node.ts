@@ -1,4 +1,5 @@
 import { hexOf } from '../../protocols/hex.ts';
+import type { PeerText } from '../../protocols/wire/peer-text.ts';
 import type { NodeOptions, StreamRows } from '../api/core-parts.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
 import { DamagedRowsAlarm } from '../common/alarms/damaged-rows-alarm.ts';
@@ -85,7 +86,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const isJit: Slots['jit']['expects'] = (peer, message) =>
     !options.signer.isRemote && slots.jit.expects(peer, message);
   const isOwnLsp: Slots['jit']['isOwnLsp'] = (peer) => slots.jit.isOwnLsp(peer);
-  const refuseChannels = (count: number, feeratePerKw?: number): string | undefined =>
+  const refuseChannels = (count: number, feeratePerKw?: number): PeerText | undefined =>
     parts.remoteSigner?.refuseChannels(count, feeratePerKw);
   const network = createNetwork(options, {
     nodeId,

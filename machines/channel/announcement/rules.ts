@@ -4,7 +4,8 @@ import {
   type UnsignedChannelAnnouncement,
 } from '../../../protocols/gossip/channel-announcement.ts';
 import { GossipError } from '../../../protocols/gossip/errors.ts';
-import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
+import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { negotiated } from '../context.ts';
 import type { AnnouncementSignatures, NegotiatedChannel } from '../data.ts';
 import type { Guards, Rules } from '../stepping.ts';
@@ -22,6 +23,11 @@ export function unsignedAnnouncement(channel: NegotiatedChannel, shortChannelId:
   ]);
 }
 
+function scidText(shortChannelId: bigint): PeerText {
+  const { blockHeight, transactionIndex, outputIndex } = scidToParts(shortChannelId);
+  return peerText`${blockHeight}x${transactionIndex}x${outputIndex}`;
+}
+
 /**
  * Checks the peer's announcement_signatures (BOLT 7, "The announcement_signatures Message"). The node signature and the
  * bitcoin signature must both be valid, and the short channel id must match the funding output.
@@ -29,10 +35,10 @@ export function unsignedAnnouncement(channel: NegotiatedChannel, shortChannelId:
 export function announcementViolation(channel: NegotiatedChannel, message: AnnouncementSignatures): Verdict {
   const { shortChannelId, remoteNodeId, remote } = channel;
   if (shortChannelId === undefined || message.shortChannelId !== shortChannelId) {
-    const expected = shortChannelId === undefined ? 'none' : formatScid(shortChannelId);
+    const expected = shortChannelId === undefined ? 'none' : scidText(shortChannelId);
     return new ChannelViolation(
       'announcement_scid',
-      `expected short_channel_id ${expected}, got ${formatScid(message.shortChannelId)}`,
+      peerText`expected short_channel_id ${expected}, got ${scidText(message.shortChannelId)}`,
     );
   }
   try {
@@ -44,7 +50,13 @@ export function announcementViolation(channel: NegotiatedChannel, message: Annou
     return undefined;
   } catch (error) {
     if (!(error instanceof GossipError)) throw error;
-    return new ChannelViolation(error.code, error.message);
+    return new ChannelViolation(
+      error.code,
+      peerText`expected valid announcement signatures`,
+      'warning',
+      {},
+      error.message,
+    );
   }
 }
 

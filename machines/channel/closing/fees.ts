@@ -1,6 +1,7 @@
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, toMsat, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { closingFee, closingRelayFee } from '../../commitment/closing-transaction.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import type { ClosingRequest } from '../commitments/requests.ts';
@@ -24,7 +25,7 @@ export type ClosingAnswer =
    * No fee is acceptable to both sides yet. We send a warning, but stay connected because the peer may have other
    * channels with us.
    */
-  | { readonly kind: 'decline'; readonly reason: string }
+  | { readonly kind: 'decline'; readonly reason: PeerText }
   | { readonly kind: 'refuse'; readonly violation: ChannelViolation };
 
 /** The fee rules of a mutual close. The rules are versioned: see `ChannelPolicy.edition`. */
@@ -127,10 +128,10 @@ export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'cl
   if (feeSatoshis === last) return { kind: 'agree', feeSatoshis, reply: false };
   const ours = acceptableFees(channel);
   if (last !== undefined && isIn(feeSatoshis, ours)) return { kind: 'agree', feeSatoshis, reply: true };
-  const got = `${feeSatoshis} sat${theirs === undefined ? '' : ` with a range of ${shown(theirs)}`}`;
+  const got = peerText`${feeSatoshis} sat${theirs === undefined ? '' : peerText` with a range of ${shown(theirs)}`}`;
   const decline: ClosingAnswer = {
     kind: 'decline',
-    reason: `no closing fee suits both sides: expected ${shown(ours)}, got ${got}`,
+    reason: peerText`no closing fee suits both sides: expected ${shown(ours)}, got ${got}`,
   };
   const both = overlapOf(ours, theirs ?? ours);
   if (both === undefined) return decline;
@@ -139,11 +140,12 @@ export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'cl
     return nearest === feeSatoshis
       ? { kind: 'agree', feeSatoshis, reply: true }
       : { kind: 'propose', feeSatoshis: nearest };
-  if (theirs !== undefined) return refuse('closing_fee_outside_range', `a fee of ${shown(both)}`, feeSatoshis, 'error');
+  if (theirs !== undefined)
+    return refuse('closing_fee_outside_range', peerText`a fee of ${shown(both)}`, feeSatoshis, 'error');
   if (before !== undefined && !isBetween(feeSatoshis, last, before)) {
     return refuse(
       'closing_fee_not_between',
-      `a fee strictly between ${last} and ${before} sat`,
+      peerText`a fee strictly between ${last} and ${before} sat`,
       feeSatoshis,
       'warning',
     );
@@ -166,8 +168,12 @@ function stepTo(distance: Sat): Sat {
   return distance < 0n ? -1n : 1n;
 }
 
-function refuse(code: string, expected: string, got: bigint, answer: 'warning' | 'error'): ClosingAnswer {
-  return { kind: 'refuse', violation: new ChannelViolation(code, `expected ${expected}, got ${got} sat`, answer) };
+function refuse(code: string, expected: PeerText, got: bigint, answer: 'warning' | 'error'): ClosingAnswer {
+  return {
+    kind: 'refuse',
+    violation: new ChannelViolation(code, peerText`expected ${expected}, got ${got} sat`, answer),
+  };
 }
 
-const shown = ({ minFeeSatoshis, maxFeeSatoshis }: FeeRange): string => `${minFeeSatoshis} to ${maxFeeSatoshis} sat`;
+const shown = ({ minFeeSatoshis, maxFeeSatoshis }: FeeRange): PeerText =>
+  peerText`${minFeeSatoshis} to ${maxFeeSatoshis} sat`;

@@ -1,6 +1,7 @@
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, minOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { closingFee } from '../../commitment/closing-transaction.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import type { FeeRange } from '../effects.ts';
@@ -75,7 +76,7 @@ function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_s
   if (haveSent && remoteFeeSatoshis !== undefined && !isBetween(feeSatoshis, localFeeSatoshis, remoteFeeSatoshis)) {
     return refuse(
       'closing_fee_not_between',
-      `a fee strictly between ${localFeeSatoshis} and ${remoteFeeSatoshis} sat`,
+      peerText`a fee strictly between ${localFeeSatoshis} and ${remoteFeeSatoshis} sat`,
       feeSatoshis,
       'warning',
     );
@@ -83,7 +84,7 @@ function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_s
   if (isIn(feeSatoshis, ours)) return { kind: 'agree', feeSatoshis, reply: true };
   const midpoint = clamp((feeSatoshis + (localFeeSatoshis ?? idealClosingFee(channel))) / 2n, ours);
   if (midpoint === feeSatoshis || midpoint === localFeeSatoshis) {
-    return refuse('closing_fee_stuck', 'a fee that can be met halfway', feeSatoshis, 'warning');
+    return refuse('closing_fee_stuck', peerText`a fee that can be met halfway`, feeSatoshis, 'warning');
   }
   return { kind: 'propose', feeSatoshis: midpoint };
 }
@@ -99,12 +100,12 @@ function answerRange(
     minFeeSatoshis: maxOf(ours.minFeeSatoshis, theirs.minFeeSatoshis),
     maxFeeSatoshis: minOf(ours.maxFeeSatoshis, theirs.maxFeeSatoshis),
   };
-  const expected = `a fee of ${overlap.minFeeSatoshis} to ${overlap.maxFeeSatoshis} sat`;
+  const expected = peerText`a fee of ${overlap.minFeeSatoshis} to ${overlap.maxFeeSatoshis} sat`;
   if (overlap.minFeeSatoshis > overlap.maxFeeSatoshis) {
-    const range = `${theirs.minFeeSatoshis} to ${theirs.maxFeeSatoshis}`;
+    const range = peerText`${theirs.minFeeSatoshis} to ${theirs.maxFeeSatoshis}`;
     return refuse(
       'closing_no_overlap',
-      `a fee_range that meets ours (${ours.minFeeSatoshis} to ${ours.maxFeeSatoshis})`,
+      peerText`a fee_range that meets ours (${ours.minFeeSatoshis} to ${ours.maxFeeSatoshis})`,
       range,
       'warning',
     );
@@ -121,6 +122,6 @@ function closingFeeAt(channel: NegotiatedChannel, feeratePerKw: number): Sat {
   return closingFee(feeratePerKw, [channel.localShutdownScript, remoteScript(channel)]);
 }
 
-function refuse(code: string, expected: string, got: bigint | string, answer: 'warning' | 'error'): ClosingAnswer {
-  return { kind: 'refuse', violation: new ChannelViolation(code, `expected ${expected}, got ${got}`, answer) };
+function refuse(code: string, expected: PeerText, got: bigint | PeerText, answer: 'warning' | 'error'): ClosingAnswer {
+  return { kind: 'refuse', violation: new ChannelViolation(code, peerText`expected ${expected}, got ${got}`, answer) };
 }

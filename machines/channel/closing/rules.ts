@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
-import { hexOf } from '../../../protocols/hex.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { closingSignedByRemote, isValidShutdownScript } from '../../commitment/closing-transaction.ts';
 import { isOpReturnScript } from '../../commitment/simple-closing-transaction.ts';
 import { channelIdOf, negotiated, type ChannelContext } from '../context.ts';
@@ -28,7 +28,7 @@ export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8A
   if (promised !== undefined && !equals(promised, script)) {
     return new ChannelViolation(
       'shutdown_script_changed',
-      `expected the shutdown script ${hexOf(promised)} that was given before, got ${hexOf(script)}`,
+      peerText`expected the shutdown script ${promised} that was given before, got ${script}`,
     );
   }
   return must(
@@ -36,7 +36,7 @@ export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8A
       (hasNegotiated(channel, 'option_simple_close') && isOpReturnScript(script)),
     'shutdown_script',
     'a shutdown script of P2WPKH, P2WSH or a later witness version',
-    hexOf(script),
+    script,
   );
 }
 
@@ -64,10 +64,15 @@ function closingViolation({ data, environment }: ChannelContext, message: Messag
   // burn the peer's balance in the OP_RETURN output, and bitcoind would refuse to broadcast the transaction
   // (`maxburnamount`).
   if (isOpReturnScript(remoteScript(channel)))
-    return new ChannelViolation('shutdown_script', 'expected closing_complete, since the script is an OP_RETURN');
+    return new ChannelViolation(
+      'shutdown_script',
+      peerText`expected closing_complete, since the script is an OP_RETURN`,
+    );
   const rules = closingRules(environment.policy);
   const { parameters } = rules.request(channel, message.feeSatoshis, 'remote');
-  const wrong = refused('warning', () => closingSignedByRemote(parameters, message.feeSatoshis, message.signature));
+  const wrong = refused('warning', peerText`expected a valid signature of the closing transaction`, () =>
+    closingSignedByRemote(parameters, message.feeSatoshis, message.signature),
+  );
   if (wrong !== undefined) return wrong;
   const answer = rules.answer(channel, message);
   return answer.kind === 'refuse' ? answer.violation : undefined;

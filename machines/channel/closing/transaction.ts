@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import { maxOf, type Sat } from '../../../protocols/units.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { ClosingFunds } from '../../commitment/closing-transaction.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import type { ClosingRequest } from '../commitments/requests.ts';
@@ -76,5 +77,5 @@ export function closingFunds(channel: NegotiatedChannel): ClosingFunds {
 /** Returns the peer's shutdown script. Throws if the peer has not sent `shutdown` yet. */
 export function remoteScript({ remoteShutdownScript }: ChannelData): Uint8Array {
   if (remoteShutdownScript !== undefined) return remoteShutdownScript;
-  throw new ChannelViolation('closing_without_shutdown', "expected the peer's shutdown script to be known");
+  throw new ChannelViolation('closing_without_shutdown', peerText`expected the peer's shutdown script to be known`);
 }

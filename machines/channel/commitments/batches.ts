@@ -3,6 +3,7 @@
  */
 import { equals } from 'uint8arrays/equals';
 import { MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import { channelIdOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, CommitmentSignatures, Funding } from '../data.ts';
@@ -32,7 +33,7 @@ export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelE
 }
 
 export const batchViolation = ({ batchSize }: MessageOf<'start_batch'>): Verdict =>
-  must(batchSize <= MAX_BATCH_SIZE, 'batch_size', `a batch of at most ${MAX_BATCH_SIZE} messages`, batchSize);
+  must(batchSize <= MAX_BATCH_SIZE, 'batch_size', peerText`a batch of at most ${MAX_BATCH_SIZE} messages`, batchSize);
 
 /** A start_batch is ignored unless it announces two or more commitment_signed messages. */
 export const startsBatch = ({ batchSize, messageType }: MessageOf<'start_batch'>): boolean =>

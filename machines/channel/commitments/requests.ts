@@ -1,4 +1,5 @@
 import type { Sat } from '../../../protocols/units.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { ClosingParameters } from '../../commitment/closing-transaction.ts';
 import type { CommitmentParameters } from '../../commitment/commitment-transaction.ts';
 import { deriveCommitmentKeys, type Basepoints, type CommitmentKeys } from '../../commitment/keys.ts';
@@ -34,7 +35,7 @@ export function remoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): C
   const awaiting = channel.remoteCommitmentNumber > channel.remoteRevocations;
   const point = awaiting ? channel.remoteNextPoint : channel.remoteCurrentPoint;
   if (point === undefined)
-    throw new ChannelViolation('point_unknown', "expected the peer's next per-commitment point to be known");
+    throw new ChannelViolation('point_unknown', peerText`expected the peer's next per-commitment point to be known`);
   return request(channel, htlcs, 'remote', channel.remoteCommitmentNumber, point, 'latest');
 }
 
@@ -42,7 +43,7 @@ export function remoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): C
 export function previousRemoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): CommitmentRequest {
   const { remoteRevocations, remoteCurrentPoint: point } = channel;
   if (point === undefined)
-    throw new ChannelViolation('point_unknown', "expected the peer's current per-commitment point to be known");
+    throw new ChannelViolation('point_unknown', peerText`expected the peer's current per-commitment point to be known`);
   return request(channel, htlcs, 'remote', remoteRevocations, point, 'previous');
 }
 

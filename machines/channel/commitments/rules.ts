@@ -1,6 +1,7 @@
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { buildCommitment } from '../../commitment/commitment-transaction.ts';
 import { insertSecret, secretIndex } from '../../commitment/secrets.ts';
 import { verifyCommitmentSignatures } from '../../commitment/signatures.ts';
@@ -27,7 +28,10 @@ function commitmentViolation(
   // several RBF attempts, and the new commitment would be signed for only one of them. If a different attempt
   // confirmed, we would have no valid commitment.
   if (isDualFundingPending(data) ? !isFirst : data.remoteNextPoint === undefined) {
-    return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
+    return new ChannelViolation(
+      'commitment_before_ready',
+      peerText`expected channel_ready before the first commitment_signed`,
+    );
   }
   // Reject commitment_signed if both sides have locked a splice, but we have not switched to its funding output yet.
   // The switch is delayed while we wait for the peer to answer our tx_abort. Until the switch, we need signatures for
@@ -36,7 +40,10 @@ function commitmentViolation(
   // The rejection sends a warning and disconnects. Disconnecting ends our wait for the peer's tx_abort, so we can then
   // complete the splice.
   if (lockedSplice(data) !== undefined)
-    return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
+    return new ChannelViolation(
+      'splice_abort_unanswered',
+      peerText`expected tx_abort before a signature on the locked splice`,
+    );
   if (isFirst) {
     // The first commitment_signed for a splice or dual-funding attempt uses our current commitment number (BOLT 2, "The
     // commitment_signed Message").
@@ -44,13 +51,20 @@ function commitmentViolation(
     return signatureViolation(request, message.signature, message.htlcSignatures, 'warning');
   }
   if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
-    return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
+    return new ChannelViolation(
+      'batch_funding_txid',
+      peerText`expected funding_txid in each message of a batch`,
+      'error',
+    );
   // Limit the number of HTLC signatures in a batched commitment_signed, so that the peer cannot make us store oversized
   // messages. We cannot rely on signature verification to reject such messages. We store each message of a batch before
   // verifying it, and if a message is for an obsolete funding output, we never verify it at all.
   const { length } = message.htlcSignatures;
   if (data.commitmentBatch !== undefined && length > htlcs.size)
-    return new ChannelViolation('batch_signatures', `expected at most ${htlcs.size} HTLC signatures, got ${length}`);
+    return new ChannelViolation(
+      'batch_signatures',
+      peerText`expected at most ${htlcs.size} HTLC signatures, got ${length}`,
+    );
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
@@ -61,10 +75,10 @@ function commitmentViolation(
     if (signed === undefined && hasDeferredLock(data))
       return new ChannelViolation(
         'splice_removed',
-        'a reorg has removed the locked splice: wait until it is deep again',
+        peerText`a reorg has removed the locked splice: wait until it is deep again`,
       );
     if (signed === undefined)
-      return new ChannelViolation('batch_incomplete', 'expected a commitment_signed for each funding', 'error');
+      return new ChannelViolation('batch_incomplete', peerText`expected a commitment_signed for each funding`, 'error');
     const request = localCommitment(channel, htlcs, environment.localPoint, 'next');
     return signatureViolation(request, signed.signature, signed.htlcSignatures, 'warning');
   });
@@ -81,9 +95,10 @@ export function signatureViolation(
   if (wrong === undefined) return undefined;
   return new ChannelViolation(
     wrong.code,
-    `commitment ${request.commitmentNumber}: ${wrong.message}`,
+    peerText`commitment ${request.commitmentNumber}: expected a valid signature for it and for each of its HTLCs`,
     answer,
     wrong.details,
+    `commitment ${request.commitmentNumber}: ${wrong.message}`,
   );
 }
 
@@ -102,7 +117,7 @@ function revocationViolation(channel: NegotiatedChannel, message: MessageOf<'rev
       must(
         opens,
         'revocation_secret',
-        `the secret of the peer's commitment ${channel.remoteRevocations}`,
+        peerText`the secret of the peer's commitment ${channel.remoteRevocations}`,
         'one that does not open its point',
         'error',
       ),
@@ -122,7 +137,7 @@ function revocationViolation(channel: NegotiatedChannel, message: MessageOf<'rev
  * (BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack").
  */
 function secretChainViolation(data: ChannelContext['data'], message: MessageOf<'revoke_and_ack'>): Verdict {
-  return refused('error', () =>
+  return refused('error', peerText`expected a secret from the same seed as the earlier secrets`, () =>
     insertSecret(data.remoteSecrets, secretIndex(data.remoteRevocations), message.perCommitmentSecret),
   );
 }

@@ -1,6 +1,7 @@
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import { lookupSecret, secretIndex } from '../../commitment/secrets.ts';
 import { isAwaitingRevocation, type ChannelContext, type PerCommitmentPoint } from '../context.ts';
@@ -65,19 +66,19 @@ export function reestablishViolation(data: ChannelData, message: Reestablish, lo
   const number = data.remoteCommitmentNumber;
   const known = next === number + 1 || missesCommitment(data, message);
   if (next === 0 || !known) {
-    const expected = isAwaitingRevocation(data) ? `${number} or ${number + 1}` : `${number + 1}`;
+    const expected = isAwaitingRevocation(data) ? peerText`${number} or ${number + 1}` : number + 1;
     return new ChannelViolation(
       'reestablish_commitment_number',
-      `expected next_commitment_number ${expected}, got ${next}`,
+      peerText`expected next_commitment_number ${expected}, got ${next}`,
       'error',
     );
   }
   const local = data.localCommitmentNumber;
   if (revocation !== local && !missesRevocation(data, message)) {
-    const expected = local === 0 ? '0' : `${local - 1} or ${local}`;
+    const expected = local === 0 ? 0 : peerText`${local - 1} or ${local}`;
     return new ChannelViolation(
       'reestablish_revocation_number',
-      `expected next_revocation_number ${expected}, got ${revocation}`,
+      peerText`expected next_revocation_number ${expected}, got ${revocation}`,
       'error',
     );
   }
@@ -86,7 +87,7 @@ export function reestablishViolation(data: ChannelData, message: Reestablish, lo
   if (right) return undefined;
   return new ChannelViolation(
     'reestablish_secret',
-    `expected the secret of our commitment ${revocation - 1}, got another`,
+    peerText`expected the secret of our commitment ${revocation - 1}, got another`,
     'error',
   );
 }

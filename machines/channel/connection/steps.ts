@@ -1,5 +1,6 @@
 import { assertEvent } from 'xstate';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { commitmentMessages } from '../commitments/batches.ts';
 import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -100,8 +101,14 @@ function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): 
 
 function unexpected(event: ChannelEvent): ChannelViolation {
   const name = event.type === 'message' ? event.message.type : event.type;
-  return new ChannelViolation('unexpected_message', `${name} does not belong to the channel's present state`);
+  return new ChannelViolation('unexpected_message', peerText`${name} does not belong to the channel's present state`);
 }
+
+const failOn = (violation: ChannelViolation): ChannelEvent => ({
+  type: 'fail',
+  failure: { code: violation.code, reason: violation.message, by: 'local' },
+  peerText: violation.peerText,
+});
 
 export const connectionActions = {
   deliver: tell(({ event }) => {
@@ -128,7 +135,7 @@ export const connectionActions = {
   dropOrFail: tell(({ context, event }) => {
     const violation = violationIn(context, event);
     if (violation?.answer !== 'error') return { type: 'dropConnection' };
-    return { type: 'fail', failure: { code: violation.code, reason: violation.message, by: 'local' } };
+    return failOn(violation);
   }),
   warnOfUnexpected: always((context, event) => warn(context, unexpected(event))),
   dropConnection: tell(() => ({ type: 'dropConnection' })),
@@ -139,9 +146,6 @@ export const connectionActions = {
     };
   }),
   failOnPeerError: tell(({ event }) => ({ type: 'fail', failure: failureOf(event) })),
-  failOnUnexpected: tell(({ event }) => {
-    const { code, message: reason } = unexpected(event);
-    return { type: 'fail', failure: { code, reason, by: 'local' } };
-  }),
+  failOnUnexpected: tell(({ event }) => failOn(unexpected(event))),
   repeatNotices: always(repeatNotices),
 };

@@ -3,6 +3,7 @@
  * for v1 channel establishment and for splicing.
  */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { openingRules } from '../opening/rules.ts';
@@ -37,7 +38,10 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
   isDualFundingPending(data) && data.localReady && !isFundingDeep(data)
-    ? new ChannelViolation('ready_after_reorg', 'expected channel_ready once the funding is deep again after the reorg')
+    ? new ChannelViolation(
+        'ready_after_reorg',
+        peerText`expected channel_ready once the funding is deep again after the reorg`,
+      )
     : undefined;
 
 export const dualFundingRules = {

@@ -142,5 +142,8 @@ export const dualFundingActions = {
   failReplaced: tell(() => ({ type: 'fail', failure: FUNDING_REPLACED })),
   tellOpeningAborted: tell(() => ({ type: 'openingAborted' })),
   abandonAborted: always(abandonAborted),
-  failUnfunded: tell(({ event }) => ({ type: 'fail', failure: failureOf(event) })),
+  failUnfunded: tell(({ event }) => {
+    assertEvent(event, 'fundingUnavailable');
+    return { type: 'fail', failure: failureOf(event), peerText: event.peerText };
+  }),
 };

@@ -1,8 +1,8 @@
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { hexOf } from '../../../protocols/hex.ts';
 import { toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { joined, peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { isValidShutdownScript } from '../../commitment/closing-transaction.ts';
 import { openerCost } from '../../commitment/fees.ts';
 import { localCommitment } from '../commitments/requests.ts';
@@ -37,8 +37,8 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
       must(
         equals(message.chainHash, data.chainHash),
         'open_chain',
-        `chain ${hexOf(data.chainHash)}`,
-        hexOf(message.chainHash),
+        peerText`chain ${data.chainHash}`,
+        message.chainHash,
         'error',
       ),
     () => channelTypeViolation(data, message.channelType),
@@ -49,7 +49,7 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
       must(
         message.fundingSatoshis === data.fundingSatoshis,
         'open_other_amount',
-        `funding of ${data.fundingSatoshis} sat`,
+        peerText`funding of ${data.fundingSatoshis} sat`,
         message.fundingSatoshis,
         'error',
       ),
@@ -72,8 +72,8 @@ function openersReserveViolation(
   return must(
     openerSat >= reserveSat,
     'open_below_reserve',
-    `an opener that asks for no reserve to begin with its own of ${reserveSat} sat`,
-    `${openerSat} sat`,
+    peerText`an opener that asks for no reserve to begin with its own of ${reserveSat} sat`,
+    peerText`${openerSat} sat`,
     'error',
   );
 }
@@ -96,16 +96,20 @@ export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pu
 
 /** Checks that the peer offers every feature required by this channel. */
 function featureViolation(data: ChannelData): Verdict {
-  const needs = (isNeeded: boolean, name: ChannelFeature, advice: string): Verdict =>
+  const needs = (isNeeded: boolean, name: ChannelFeature, advice: PeerText): Verdict =>
     isNeeded && !hasNegotiated(data, name)
-      ? new ChannelViolation('open_feature_missing', `the peer does not offer ${name}: ${advice}`, 'error')
+      ? new ChannelViolation('open_feature_missing', peerText`the peer does not offer ${name}: ${advice}`, 'error')
       : undefined;
   const isLarge = data.fundingSatoshis >= LARGE_CHANNEL_SATOSHIS;
   const hasUpfrontScript = data.local.upfrontShutdownScript.length > 0;
   return (
-    needs(isLarge, 'option_support_large_channel', `open at most ${LARGE_CHANNEL_SATOSHIS - 1n} sat with it`) ??
-    needs(hasUpfrontScript, 'option_upfront_shutdown_script', 'name the address when you close the channel') ??
-    needs(hasVariation(data, 'option_zeroconf'), 'option_zeroconf', 'open a channel that waits for its confirmations')
+    needs(isLarge, 'option_support_large_channel', peerText`open at most ${LARGE_CHANNEL_SATOSHIS - 1n} sat with it`) ??
+    needs(hasUpfrontScript, 'option_upfront_shutdown_script', peerText`name the address when you close the channel`) ??
+    needs(
+      hasVariation(data, 'option_zeroconf'),
+      'option_zeroconf',
+      peerText`open a channel that waits for its confirmations`,
+    )
   );
 }
 
@@ -115,22 +119,26 @@ type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' |
  * Checks the funding and push amounts. The `whose` parameter is how the error message refers to our node, for example
  * "this node" or "the accepter".
  */
-function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
+function fundsViolation(
+  policy: ChannelPolicy,
+  { fundingSatoshis, pushMsat }: Terms,
+  whose: 'this node' | 'the accepter',
+): Verdict {
   const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
   return firstViolation(
     () =>
       must(
         fundingSatoshis >= policy.minFundingSatoshis && fundingSatoshis <= policy.maxFundingSatoshis,
         'open_funding_amount',
-        `funding of ${policy.minFundingSatoshis} to ${policy.maxFundingSatoshis} sat`,
-        `${fundingSatoshis}: ${whose} sets this limit by channel.${setting}`,
+        peerText`funding of ${policy.minFundingSatoshis} to ${policy.maxFundingSatoshis} sat`,
+        peerText`${fundingSatoshis}: ${whose} sets this limit by channel.${setting}`,
         'error',
       ),
     () =>
       must(
         pushMsat <= toMsat(fundingSatoshis),
         'open_push_amount',
-        `push_msat of at most ${toMsat(fundingSatoshis)}`,
+        peerText`push_msat of at most ${toMsat(fundingSatoshis)}`,
         pushMsat,
         'error',
       ),
@@ -152,16 +160,16 @@ function beginningViolation(
       must(
         openerSat >= costSat,
         'open_fee_unaffordable',
-        `the opener to have at least ${costSat} sat for the fee and both anchors of the first commitment`,
-        `${openerSat} sat`,
+        peerText`the opener to have at least ${costSat} sat for the fee and both anchors of the first commitment`,
+        peerText`${openerSat} sat`,
         'error',
       ),
     () =>
       must(
         openerSat - costSat > channelReserveSatoshis || toSatFloor(pushMsat) > channelReserveSatoshis,
         'open_below_reserve',
-        `at least one side to begin above the channel reserve of ${channelReserveSatoshis} sat`,
-        `${openerSat - costSat} and ${toSatFloor(pushMsat)} sat`,
+        peerText`at least one side to begin above the channel reserve of ${channelReserveSatoshis} sat`,
+        peerText`${openerSat - costSat} and ${toSatFloor(pushMsat)} sat`,
         'error',
       ),
   );
@@ -172,7 +180,7 @@ function reserveViolation(data: ChannelData, message: OpenChannel | AcceptChanne
   return must(
     message.channelReserveSatoshis >= data.local.dustLimitSatoshis,
     code,
-    `channel_reserve_satoshis of at least our dust limit ${data.local.dustLimitSatoshis}`,
+    peerText`channel_reserve_satoshis of at least our dust limit ${data.local.dustLimitSatoshis}`,
     message.channelReserveSatoshis,
     'error',
   );
@@ -187,7 +195,7 @@ function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, messag
       must(
         message.minimumDepth <= maxDepth,
         'accept_minimum_depth',
-        maxDepth === 0 ? 'minimum_depth 0 for a zero-conf channel' : `minimum_depth of at most ${maxDepth}`,
+        maxDepth === 0 ? 'minimum_depth 0 for a zero-conf channel' : peerText`minimum_depth of at most ${maxDepth}`,
         message.minimumDepth,
         'error',
       ),
@@ -196,7 +204,7 @@ function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, messag
       must(
         message.dustLimitSatoshis <= data.local.channelReserveSatoshis,
         'accept_dust_above_our_reserve',
-        `dust_limit_satoshis of at most our reserve ${data.local.channelReserveSatoshis}`,
+        peerText`dust_limit_satoshis of at most our reserve ${data.local.channelReserveSatoshis}`,
         message.dustLimitSatoshis,
         'error',
       ),
@@ -212,8 +220,8 @@ function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undef
   return must(
     channelType !== undefined && equals(channelType, channelTypeOf(data)),
     'channel_type',
-    `channel_type ${hexOf(channelTypeOf(data))} (${typeNames(data).join(' and ')})`,
-    channelType === undefined ? 'none' : hexOf(channelType),
+    peerText`channel_type ${channelTypeOf(data)} (${joined(typeNames(data), ' and ')})`,
+    channelType === undefined ? 'none' : channelType,
     'error',
   );
 }
@@ -243,7 +251,7 @@ export function feerateViolation(
   return must(
     feeratePerKw >= policy.minFeeratePerKw && feeratePerKw <= highestPerKw,
     'feerate_out_of_bounds',
-    `feerate_per_kw of ${policy.minFeeratePerKw} to ${highestPerKw}`,
+    peerText`feerate_per_kw of ${policy.minFeeratePerKw} to ${highestPerKw}`,
     feeratePerKw,
     answer,
   );
@@ -258,58 +266,58 @@ function sideViolation(
   asksNoReserve = false,
 ): Verdict {
   const { maxAcceptedHtlcs } = formatRulesOf(data);
-  const bound = (holds: boolean, code: string, expected: string, got: bigint | number): Verdict =>
+  const bound = (holds: boolean, code: string, expected: PeerText, got: bigint | number): Verdict =>
     must(holds, code, expected, got, 'error');
   return firstViolation(
     () =>
       bound(
         message.toSelfDelay <= policy.maxToSelfDelay,
         'to_self_delay',
-        `to_self_delay of at most ${policy.maxToSelfDelay}`,
+        peerText`to_self_delay of at most ${policy.maxToSelfDelay}`,
         message.toSelfDelay,
       ),
     () =>
       bound(
         message.maxAcceptedHtlcs <= maxAcceptedHtlcs && message.maxAcceptedHtlcs > 0,
         'max_accepted_htlcs',
-        `max_accepted_htlcs of 1 to ${maxAcceptedHtlcs}`,
+        peerText`max_accepted_htlcs of 1 to ${maxAcceptedHtlcs}`,
         message.maxAcceptedHtlcs,
       ),
-    () => bound(message.maxHtlcOutputs !== 0, 'max_accepted_htlcs', 'max_htlc_outputs of at least 1', 0),
+    () => bound(message.maxHtlcOutputs !== 0, 'max_accepted_htlcs', peerText`max_htlc_outputs of at least 1`, 0),
     () =>
       bound(
         message.dustLimitSatoshis >= MIN_DUST_LIMIT_SATOSHIS &&
           message.dustLimitSatoshis <= policy.maxDustLimitSatoshis,
         'dust_limit',
-        `dust_limit_satoshis of ${MIN_DUST_LIMIT_SATOSHIS} to ${policy.maxDustLimitSatoshis}`,
+        peerText`dust_limit_satoshis of ${MIN_DUST_LIMIT_SATOSHIS} to ${policy.maxDustLimitSatoshis}`,
         message.dustLimitSatoshis,
       ),
     () =>
       bound(
         asksNoReserve || message.dustLimitSatoshis <= message.channelReserveSatoshis,
         'dust_above_reserve',
-        `dust_limit_satoshis of at most the reserve ${message.channelReserveSatoshis}`,
+        peerText`dust_limit_satoshis of at most the reserve ${message.channelReserveSatoshis}`,
         message.dustLimitSatoshis,
       ),
     () =>
       bound(
         message.channelReserveSatoshis <= maxReserve(fundingSatoshis, policy),
         'channel_reserve',
-        `channel_reserve_satoshis of at most ${maxReserve(fundingSatoshis, policy)}`,
+        peerText`channel_reserve_satoshis of at most ${maxReserve(fundingSatoshis, policy)}`,
         message.channelReserveSatoshis,
       ),
     () =>
       bound(
         message.htlcMinimumMsat <= fundingSatoshis * 10n,
         'htlc_minimum',
-        `htlc_minimum_msat of at most 1% of the funding (${fundingSatoshis * 10n})`,
+        peerText`htlc_minimum_msat of at most 1% of the funding (${fundingSatoshis * 10n})`,
         message.htlcMinimumMsat,
       ),
     () =>
       bound(
         message.maxHtlcValueInFlightMsat >= message.htlcMinimumMsat && message.maxHtlcValueInFlightMsat > 0n,
         'max_htlc_value_in_flight',
-        `max_htlc_value_in_flight_msat of at least htlc_minimum_msat ${message.htlcMinimumMsat}`,
+        peerText`max_htlc_value_in_flight_msat of at least htlc_minimum_msat ${message.htlcMinimumMsat}`,
         message.maxHtlcValueInFlightMsat,
       ),
     () => keysViolation(message),
@@ -319,7 +327,7 @@ function sideViolation(
         script === undefined || script.length === 0 || isValidShutdownScript(script, { anySegwit: true }),
         'upfront_shutdown_script',
         'a shutdown script of P2WPKH, P2WSH or a later witness version',
-        hexOf(script ?? new Uint8Array()),
+        script ?? new Uint8Array(),
         'error',
       );
     },
@@ -347,7 +355,7 @@ function keysViolation(message: OpenChannel | AcceptChannel): Verdict {
   const bad = names.find((name) => !secp256k1.isPublicKey(message[name]));
   return bad === undefined
     ? undefined
-    : must(false, 'bad_public_key', `${bad} to be a point on the curve`, hexOf(message[bad]), 'error');
+    : must(false, 'bad_public_key', peerText`${bad} to be a point on the curve`, message[bad], 'error');
 }
 
 /** Checks the opener's signature on our first commitment (BOLT 2, "The funding_created Message"). */

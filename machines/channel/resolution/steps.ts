@@ -48,7 +48,8 @@ export const resolutionActions = {
     ['fail', 'fundingUnavailable', 'openingTimedOut', 'fallBehind', 'fundingDepth', 'fundingDoubleSpent'],
     (context, event) => {
       const failure = failureOf(event);
-      return failure.by === 'local' ? errorMessage(context, failure) : {};
+      const text = 'peerText' in event ? event.peerText : undefined;
+      return failure.by === 'local' ? errorMessage(context, failure, text) : {};
     },
   ),
   repeatError: always((context) => (context.data.failure ? errorMessage(context, context.data.failure) : {})),

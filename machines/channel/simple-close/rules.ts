@@ -1,9 +1,9 @@
 /** Validates the peer's messages according to BOLT 2, "Closing Negotiation: closing_complete and closing_sig". */
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
-import { hexOf } from '../../../protocols/hex.ts';
 import { toSatFloor } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { joined, peerText } from '../../../protocols/wire/peer-text.ts';
 import { closingSighash } from '../../commitment/closing-transaction.ts';
 import {
   closingVariants,
@@ -68,14 +68,14 @@ function closingCompleteViolation(channel: NegotiatedChannel, message: MessageOf
     must(
       feeSatoshis <= balanceSat,
       'close_fee_exceeds_balance',
-      `a fee of at most the closer's ${balanceSat} sat`,
-      `${feeSatoshis} sat`,
+      peerText`a fee of at most the closer's ${balanceSat} sat`,
+      peerText`${feeSatoshis} sat`,
     ) ??
     must(
       equals(closeeScriptpubkey, channel.localShutdownScript),
       'closee_script',
-      `the closee's script ${hexOf(channel.localShutdownScript)}`,
-      hexOf(closeeScriptpubkey),
+      peerText`the closee's script ${channel.localShutdownScript}`,
+      closeeScriptpubkey,
     ) ??
     remoteScriptViolation(channel, closerScriptpubkey) ??
     signatureViolation(channel, message)
@@ -85,15 +85,18 @@ function closingCompleteViolation(channel: NegotiatedChannel, message: MessageOf
 function closingSigViolation(channel: NegotiatedChannel, message: MessageOf<'closing_sig'>): Verdict {
   const proposal = channel.simpleClose?.proposal;
   if (proposal === undefined || !areSameTerms(proposal, termsOf(message)))
-    return new ChannelViolation('closing_terms', 'expected the scripts, fee and locktime of our closing_complete');
+    return new ChannelViolation(
+      'closing_terms',
+      peerText`expected the scripts, fee and locktime of our closing_complete`,
+    );
   const offered = offeredVariants(channel, proposal);
   const signed = variantsIn(message);
   return (
     must(
       signed.length === 1 && signed.every((variant) => offered.includes(variant)),
       'closing_variant',
-      `one signature, for ${offered.join(' or ')}`,
-      signed.join(' and ') || 'none',
+      peerText`one signature, for ${joined(offered, ' or ')}`,
+      signed.length === 0 ? 'none' : joined(signed, ' and '),
     ) ?? signatureViolation(channel, message)
   );
 }
@@ -101,10 +104,13 @@ function closingSigViolation(channel: NegotiatedChannel, message: MessageOf<'clo
 function signatureViolation(channel: NegotiatedChannel, message: CloseMessage): Verdict {
   const close = closeIn(channel, message);
   if (close === undefined)
-    return new ChannelViolation('closing_variant', `expected a signature for ${chosenVariant(channel, message)}`);
+    return new ChannelViolation(
+      'closing_variant',
+      peerText`expected a signature for ${chosenVariant(channel, message)}`,
+    );
   return isSignedByPeer(channel, close)
     ? undefined
-    : new ChannelViolation('invalid_closing_signature', `the signature for ${close.variant} is not valid`);
+    : new ChannelViolation('invalid_closing_signature', peerText`the signature for ${close.variant} is not valid`);
 }
 
 /**

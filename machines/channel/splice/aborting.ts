@@ -1,4 +1,5 @@
 /** Aborts a splice or dual-funding attempt, and determines the reason to report. */
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelEffect } from '../effects.ts';
@@ -10,22 +11,24 @@ import { checksSplices } from './confirmable.ts';
 import { constructionFault, proposalFault } from './rules.ts';
 import { abortMessage, acceptance, dropNegotiation, dropUnsigned } from './steps.ts';
 
-const tooLate = ({ data }: ChannelContext): string =>
-  isDualFundingPending(data) ? 'the funding can no longer be replaced' : 'the pending splice is already confirmed';
+const tooLate = ({ data }: ChannelContext): PeerText =>
+  isDualFundingPending(data)
+    ? peerText`the funding can no longer be replaced`
+    : peerText`the pending splice is already confirmed`;
 
-/** Returns the reason for the tx_abort that we send in response to this event. */
-function ownReason(context: ChannelContext, event: ChannelEvent): string {
-  if (event.type === 'abortSplice') return event.reason;
+/** Returns the text of the tx_abort that we send in response to this event. */
+function abortText(context: ChannelContext, event: ChannelEvent): PeerText {
+  if (event.type === 'abortSplice') return event.peerText ?? peerText`this node cannot go on with the transaction now`;
   if (event.type === 'splice_init' || event.type === 'tx_init_rbf')
     return proposalFault(context, event) ?? tooLate(context);
   if (event.type === 'commitment_signed' || event.type === 'tx_signatures')
-    return violationIn(context, event)?.message ?? tooLate(context);
+    return violationIn(context, event)?.peerText ?? tooLate(context);
   return constructionFault(context) ?? tooLate(context);
 }
 
 /**
  * Returns the reason why a splice or dual-funding attempt failed, such as an abort by the peer or a lost connection. If
- * we are the first side to send tx_abort, the reason comes from `ownReason` instead.
+ * we are the first side to send tx_abort, the reason comes from `aborting` instead.
  */
 function otherReason(context: ChannelContext, event: ChannelEvent): string {
   const { data } = context;
@@ -55,16 +58,17 @@ function acknowledgement(context: ChannelContext, event: ChannelEvent): ChannelE
 
 const aborting = (drop: (context: ChannelContext, reason: string) => Step) =>
   always((context, event) => {
-    const reason = ownReason(context, event);
+    const text = abortText(context, event);
+    const reason = event.type === 'abortSplice' ? event.reason : text;
     const { effects = [], ...step } = drop(context, reason);
-    return { ...step, effects: [...acknowledgement(context, event), abortMessage(context.data, reason), ...effects] };
+    return { ...step, effects: [...acknowledgement(context, event), abortMessage(context.data, text), ...effects] };
   });
 
 export const abortingActions = {
   sendAbort: aborting(() => ({})),
   abortNegotiation: aborting(({ data }, reason) => dropNegotiation(data, reason)),
   abortUnsigned: aborting(({ data }, reason) => dropUnsigned(data, reason)),
-  echoAbort: always(({ data }) => ({ effects: [abortMessage(data, '')] })),
+  echoAbort: always(({ data }) => ({ effects: [abortMessage(data, peerText``)] })),
   noteEcho: always(({ environment }) => (checksSplices(environment.policy) ? { data: { hasEchoedAbort: true } } : {})),
   forgetEcho: always(({ data }) => (data.hasEchoedAbort === true ? { data: { hasEchoedAbort: undefined } } : {})),
   dropNegotiation: always((context, event) => dropNegotiation(context.data, otherReason(context, event))),

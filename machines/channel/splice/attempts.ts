@@ -18,7 +18,8 @@ export const isDualFundingPending = ({ openingAttempts }: Attempts): boolean => 
 export const attemptsOf = ({ openingAttempts, splices = [] }: Attempts): readonly Splice[] =>
   openingAttempts ?? splices;
 
-export const attemptName = (data: Attempts): string => (isDualFundingPending(data) ? 'funding' : 'splice');
+export const attemptName = (data: Attempts): 'funding' | 'splice' =>
+  isDualFundingPending(data) ? 'funding' : 'splice';
 
 export const attemptWithTxid = (data: Attempts, txid: Txid): Splice | undefined =>
   attemptsOf(data).find(({ funding }) => equals(funding.txid, txid));

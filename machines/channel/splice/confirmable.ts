@@ -6,10 +6,11 @@
  * (BOLT 2, "The tx_signatures Message"). The peer could also broadcast the splice with different witnesses that are
  * oversized or invalid. We mitigate that risk by limiting HTLCs while a splice is pending.
  */
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { addedBy, isSameOutpoint, type AddedInput, type Construction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
 import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../interactive/weights.ts';
-import type { ChannelData } from '../data.ts';
+import type { ChannelData, Funding } from '../data.ts';
 import { COINBASE_MATURITY } from '../opening/maturity.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import type { SpliceCheck } from './splice-data.ts';
@@ -62,13 +63,13 @@ type Part = Pick<Construction, 'inputs' | 'outputs'>;
 function additionFault(built: Construction): Fault {
   const { inputs, outputs } = addedBy(built, 'remote');
   if (inputs.length + outputs.length === 0) return undefined;
-  return 'expected no input and no output of yours in a splice of this node: begin one of your own afterwards';
+  return peerText`expected no input and no output of yours in a splice of this node: begin one of your own afterwards`;
 }
 
-function sizeFault({ inputs, outputs }: Part, name: string): Fault {
+function sizeFault({ inputs, outputs }: Part, name: 'contribution' | 'splice'): Fault {
   const weight = [...inputs.map(signedWeight), ...outputs.map(outputWeight)].reduce((a, b) => a + b, COMMON_WEIGHT);
   if (weight <= MAX_PEER_SPLICE_WEIGHT) return undefined;
-  return `expected a ${name} of at most ${MAX_PEER_SPLICE_WEIGHT / 4} vB with its witnesses: use fewer inputs and outputs`;
+  return peerText`expected a ${name} of at most ${MAX_PEER_SPLICE_WEIGHT / 4} vB with its witnesses: use fewer inputs and outputs`;
 }
 
 /**
@@ -85,7 +86,7 @@ const signedWeight = ({ script }: AddedInput): number =>
  */
 function relativeLockFault({ inputs }: Part): Fault {
   const locked = inputs.find(({ sequence }) => sequence < NO_RELATIVE_LOCK && (sequence & RELATIVE_LOCK_MASK) > 1);
-  return locked && `expected no relative lock time, got an input with the sequence ${locked.sequence}`;
+  return locked && peerText`expected no relative lock time, got an input with the sequence ${locked.sequence}`;
 }
 
 /** The chain state that the Bitcoin backend reports. The fee estimate may be unavailable. */
@@ -101,23 +102,27 @@ export interface ChainView {
  */
 export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: ChainView): Fault {
   const lastHeight = chain.blockHeight + MAX_LOCKTIME_BLOCKS;
-  if (locktime > lastHeight) return `expected a locktime of at most block ${lastHeight}, got ${locktime}`;
+  if (locktime > lastHeight) return peerText`expected a locktime of at most block ${lastHeight}, got ${locktime}`;
   const minimum = Math.max(chain.floorFeeratePerKw, Math.floor((chain.estimatePerKw ?? 0) * PLAUSIBLE_PART));
   if (feeratePerKw >= minimum) return undefined;
   // Operators specify feerates in sat/vB, and 1 sat/vB is 250 sat/kw.
-  const advice = `the transaction might never confirm, so offer ${Math.ceil(minimum / 250)} sat/vB or more`;
-  return `expected a feerate of at least ${minimum} sat/kw, got ${feeratePerKw}: ${advice}`;
+  const advice = peerText`the transaction might never confirm, so offer ${Math.ceil(minimum / 250)} sat/vB or more`;
+  return peerText`expected a feerate of at least ${minimum} sat/kw, got ${feeratePerKw}: ${advice}`;
 }
 
 /**
  * Returns the reason to reject one of the peer's inputs, or undefined if the input is acceptable. `output` is the UTXO
  * that the input spends, or undefined if no such UTXO exists.
  */
-export function peerInputFault(name: string, output: { confirmations: number; isCoinbase?: true } | undefined): Fault {
-  if (output === undefined) return `expected confirmed inputs, but ${name} is unknown or spent`;
+export function peerInputFault(
+  { txid, outputIndex }: Funding,
+  output: { confirmations: number; isCoinbase?: true } | undefined,
+): Fault {
+  const name = peerText`${txid.toReversed()}:${outputIndex}`;
+  if (output === undefined) return peerText`expected confirmed inputs, but ${name} is unknown or spent`;
   const minimum = output.isCoinbase === true ? COINBASE_MATURITY : 1;
   if (output.confirmations >= minimum) return undefined;
-  return `expected confirmed inputs, but ${name} has ${output.confirmations} of ${minimum} confirmations: try again later`;
+  return peerText`expected confirmed inputs, but ${name} has ${output.confirmations} of ${minimum} confirmations: try again later`;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** These are the rules for splices in BOLT 2, "Message Retransmission". */
 import { equals } from 'uint8arrays/equals';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import type { ChannelEvent } from '../events.ts';
@@ -94,7 +95,10 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   const lock = locked === undefined ? {} : receiveLock(context, locked.myCurrentFundingLockedTxid);
   const splice = nextFunding && attemptWithTxid(data, nextFunding.nextFundingTxid);
   if (namesUnknownSplice(data, message))
-    return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
+    return {
+      ...lock,
+      effects: [abortMessage(data, peerText`this node does not know the transaction of next_funding`)],
+    };
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
   // Once a dual-funding transaction has confirmed, we ignore requests to retransmit commitment_signed. The peer will

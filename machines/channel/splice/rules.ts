@@ -1,11 +1,12 @@
 /**
  * Validates splices and RBF attempts (BOLT 2, "Channel Splicing"). A failed check has one of two results:
  * - A *violation* makes us disconnect from the peer.
- * - A *fault* cancels only the current attempt. A fault is a string, which we send as the reason in `tx_abort`.
+ * - A *fault* cancels only the current attempt. A fault is a text, which we send as the reason in `tx_abort`.
  */
 import { equals } from 'uint8arrays/equals';
 import { maxOf, toMsat, toSatFloor, type Msat, type Sat, type Txid } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import { addedBy, totalSat, unsignedTransaction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
@@ -87,7 +88,7 @@ function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acc
     must(
       toMsat(-amountSat) <= remoteMsat,
       'splice_unaffordable',
-      `a contribution of at least ${-toSatFloor(remoteMsat)} sat`,
+      peerText`a contribution of at least ${-toSatFloor(remoteMsat)} sat`,
       amountSat,
     )
   );
@@ -98,12 +99,13 @@ export function proposalFault(channel: SplicedChannel, message: Proposal): Fault
   // Decline the peer's RBF attempt if we initiated the splice. We contribute nothing to the peer's RBF attempts, so the
   // replacement would silently cancel our user's splice.
   if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
-    return 'the pending splice was begun by this node, which replaces it itself';
+    return peerText`the pending splice was begun by this node, which replaces it itself`;
   // Reject a locktime in the timestamp range, because commitments use that range. A watchtower or a node restored from
   // backup could mistake such a splice for a commitment.
-  if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
+  if (message.locktime >= LOCKTIME_THRESHOLD)
+    return peerText`expected a block height as the locktime, got ${message.locktime}`;
   const { data } = channel;
-  if (data.spliceRequest !== undefined) return 'both sides have asked for a replacement at once: try again';
+  if (data.spliceRequest !== undefined) return peerText`both sides have asked for a replacement at once: try again`;
   const amounts = {
     local: data.openingAttempts?.at(-1)?.contribution.amountSat ?? 0n,
     remote: contributionIn(message),
@@ -125,9 +127,9 @@ export function requestFault(
   if (isDualFundingPending(data))
     return attemptFault(channel, feeratePerKw) ?? amountsFault(data, amounts, channel.environment.policy);
   if (!hasNegotiated(data, 'option_splice') || !hasNegotiated(data, 'option_quiesce'))
-    return 'the peer does not offer splicing';
+    return peerText`the peer does not offer splicing`;
   if (data.splices !== undefined && data.isZeroConf === true)
-    return 'a splice of a zero-conf channel cannot be replaced';
+    return peerText`a splice of a zero-conf channel cannot be replaced`;
   return (
     attemptFault(channel, feeratePerKw) ??
     capacityFault(channel, amounts) ??
@@ -140,22 +142,24 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   const name = attemptName(data);
   const last = splices.at(-1);
   const minimum = last === undefined ? policy.minFeeratePerKw : minRbfFeerate(last.feeratePerKw);
-  if (isOpeningDecided(data)) return 'the funding transaction is already confirmed, or channel_ready was sent';
+  if (isOpeningDecided(data)) return peerText`the funding transaction is already confirmed, or channel_ready was sent`;
   if (data.confirmation === undefined && !isDualFundingPending(data))
-    return 'the funding transaction is not confirmed yet';
+    return peerText`the funding transaction is not confirmed yet`;
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
-    return 'the pending splice is already confirmed';
+    return peerText`the pending splice is already confirmed`;
   // Do not start an RBF attempt while we lack the peer's tx_signatures for the previous attempt. Otherwise the two
   // sides could send different `next_funding` txids after a reconnection, which would fail the channel
   // (BOLT 2, "Message Retransmission").
   //
   // The signatures can be missing if the splice confirmed before they arrived, and a reorg then removed the splice.
   if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
-    return `the signatures of the pending ${name} have not all arrived: reconnect first`;
-  if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
+    return peerText`the signatures of the pending ${name} have not all arrived: reconnect first`;
+  if (splices.length > MAX_REPLACEMENTS) return peerText`a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
   if ((data.abortedSplices?.length ?? 0) >= MAX_ABORTED_SPLICES)
-    return `${MAX_ABORTED_SPLICES} ${name}s of this channel were aborted while they were signed, so it takes no more`;
-  return feeratePerKw < minimum ? `expected a feerate of at least ${minimum} sat/kw, got ${feeratePerKw}` : undefined;
+    return peerText`${MAX_ABORTED_SPLICES} ${name}s of this channel were aborted while they were signed, so it takes no more`;
+  return feeratePerKw < minimum
+    ? peerText`expected a feerate of at least ${minimum} sat/kw, got ${feeratePerKw}`
+    : undefined;
 }
 
 export type Amounts = Readonly<Record<Side, Sat>>;
@@ -164,7 +168,7 @@ export function capacityFault({ data, environment: { policy } }: SplicedChannel,
   const capacitySat = capacityBefore(data) + local + remote;
   const isLargeRefused = capacitySat >= LARGE_CHANNEL_SATOSHIS && !hasNegotiated(data, 'option_support_large_channel');
   const maxSat = maxOf(isLargeRefused ? LARGE_CHANNEL_SATOSHIS - 1n : policy.maxFundingSatoshis, data.fundingSatoshis);
-  return capacitySat > maxSat ? `expected a capacity of at most ${maxSat} sat, got ${capacitySat}` : undefined;
+  return capacitySat > maxSat ? peerText`expected a capacity of at most ${maxSat} sat, got ${capacitySat}` : undefined;
 }
 
 /**
@@ -178,7 +182,7 @@ function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, has
   const leftMsat = balanceMsat + toMsat(amounts[side]);
   if (leftMsat >= keptMsat) return undefined;
   const whose = side === 'local' ? 'this node' : 'you';
-  return `expected ${whose} to keep at least ${keptMsat} msat as the reserve and for fees, got ${leftMsat}`;
+  return peerText`expected ${whose} to keep at least ${keptMsat} msat as the reserve and for fees, got ${leftMsat}`;
 }
 
 /**
@@ -235,10 +239,11 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const hasOwnInputs =
     built.isInitiator && !isDualFundingPending(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
   if (hasOwnInputs && addedBy(built, 'remote').inputs.length > 0)
-    return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
+    return peerText`expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards`;
   const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
   const lastFeeSat = attemptsOf(data).at(-1)?.feeSat ?? 0n;
-  if (feeSat < lastFeeSat) return `expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;
+  if (feeSat < lastFeeSat)
+    return peerText`expected a fee of at least the ${lastFeeSat} sat of the last attempt, got ${feeSat}`;
   return (
     repetitionFault(data, unsignedTransaction(built).getHash(), amounts.local) ??
     capacityFault(channel, amounts) ??
@@ -266,7 +271,7 @@ function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sa
     aborted !== undefined &&
     (aborted.commitmentNumber !== data.remoteCommitmentNumber || aborted.localContributionSat !== localContributionSat);
   return isSignedOtherwise || attemptWithTxid(data, txid) !== undefined
-    ? 'an earlier attempt had the same transaction: try again after the next block, or with another feerate'
+    ? peerText`an earlier attempt had the same transaction: try again after the next block, or with another feerate`
     : undefined;
 }
 

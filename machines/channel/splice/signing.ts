@@ -1,6 +1,7 @@
 import { equals } from 'uint8arrays/equals';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import type { Fault } from '../../interactive/rules.ts';
 import { decodeWitness, signsAll } from '../../interactive/witnesses.ts';
@@ -83,12 +84,12 @@ const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures
 /** Checks the witnesses of the peer's own inputs (BOLT 2, "The tx_signatures Message"). */
 function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_signatures'>): Fault {
   const splice = lastSplice(data);
-  if (!equals(txid, splice.funding.txid)) return 'tx_signatures names another transaction';
+  if (!equals(txid, splice.funding.txid)) return peerText`tx_signatures names another transaction`;
   const { length } = inputsOf(signingOf(data, splice)).remoteIndexes;
-  if (witnesses.length !== length) return `expected ${length} witnesses, got ${witnesses.length}`;
+  if (witnesses.length !== length) return peerText`expected ${length} witnesses, got ${witnesses.length}`;
   const stacks = witnesses.map(decodeWitness);
-  if (!stacks.every((items) => items !== undefined)) return 'a witness is empty or malformed';
-  return stacks.every(signsAll) ? undefined : 'expected SIGHASH_ALL in each signature';
+  if (!stacks.every((items) => items !== undefined)) return peerText`a witness is empty or malformed`;
+  return stacks.every(signsAll) ? undefined : peerText`expected SIGHASH_ALL in each signature`;
 }
 
 /**
@@ -103,7 +104,7 @@ function signaturesViolation({ data }: ChannelContext, message: MessageOf<'tx_si
   const { sharedSighash } = inputsOf(signing);
   if (!sharedSighash || (signature && secp256k1.verify(signature, sharedSighash, signing.remoteFundingPubkey)))
     return undefined;
-  return new ChannelViolation('splice_signature', 'expected a valid signature for the shared input', 'error');
+  return new ChannelViolation('splice_signature', peerText`expected a valid signature for the shared input`, 'error');
 }
 
 export const signingRules = {

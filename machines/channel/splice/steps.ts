@@ -2,6 +2,7 @@ import { compare } from 'uint8arrays/compare';
 import { equals } from 'uint8arrays/equals';
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { Message, MessageOf } from '../../../protocols/wire/messages.ts';
+import { printable, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
 import {
   addedBy,
@@ -24,7 +25,7 @@ import { channelIdOf, fundingOf, negotiated, type ChannelContext, type Step } fr
 import type { ChannelData } from '../data.ts';
 import { fundedBy } from '../dual-funding/funding-views.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { ABORTED, printable } from '../failures.ts';
+import { ABORTED } from '../failures.ts';
 import { always, step, tell } from '../stepping.ts';
 import { waitingRemovals } from '../updates/steps.ts';
 import { attemptsOf, capacityBefore, isDualFundingPending, withAttempts } from './attempts.ts';
@@ -236,8 +237,8 @@ function signsFirst(
 }
 
 /** Sends `tx_abort`, either to abort an attempt or to echo the peer's `tx_abort` (BOLT 2, "The tx_abort Message"). */
-export const abortMessage = (data: ChannelData, reason: string): ChannelEffect =>
-  send({ type: 'tx_abort', channelId: channelIdOf(data), data: printable(reason) });
+export const abortMessage = (data: ChannelData, text: PeerText): ChannelEffect =>
+  send({ type: 'tx_abort', channelId: channelIdOf(data), data: printable(text) });
 
 /** Discards the splice or dual-funding attempt that is being negotiated. */
 export const dropNegotiation = (data: ChannelData, reason: string): Step =>

@@ -8,6 +8,7 @@
  * max_dust_htlc_exposure_msat".
  */
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { commitmentFee } from '../../commitment/fees.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import { htlcSums, stageIn } from '../commitments/balances.ts';
@@ -149,7 +150,7 @@ export function exposureViolation(
   const limitMsat = by === 'local' ? ownLimitMsat(channel, policy, update) : exposureLimitMsat(channel, policy);
   const gotMsat = exposureMsat(channel, htlcs, update);
   if (gotMsat <= limitMsat) return undefined;
-  return must(false, 'fee_exposure', `at most ${limitMsat} msat in a commitment's fee and dust`, gotMsat);
+  return must(false, 'fee_exposure', peerText`at most ${limitMsat} msat in a commitment's fee and dust`, gotMsat);
 }
 
 /**
@@ -167,8 +168,8 @@ export function feeShareViolation(policy: ChannelPolicy, feeratePerKw: number, f
   return must(
     !boundsFees(policy) || feeratePerKw <= USUAL_FEERATE_PER_KW || 2n * feeMsat <= ownMsat,
     'fee_share',
-    `a commitment that costs at most half of the opener's ${toSatFloor(ownMsat)} sat`,
-    `${toSatFloor(feeMsat)} sat at today's feerate: open a larger channel, or wait for lower fees`,
+    peerText`a commitment that costs at most half of the opener's ${toSatFloor(ownMsat)} sat`,
+    peerText`${toSatFloor(feeMsat)} sat at today's feerate: open a larger channel, or wait for lower fees`,
     'error',
   );
 }

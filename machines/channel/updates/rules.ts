@@ -3,6 +3,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { MAX_RETURN_LENGTH } from '../../../protocols/onion/attribution.ts';
 import { maxOf, minOf, toMsat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { stageOf, type Side } from '../../htlc/htlc-states.ts';
 import type { HtlcTable } from '../../htlc/htlc-table.ts';
 import type { StateSums } from '../../htlc/htlc-tally.ts';
@@ -35,7 +36,12 @@ const checksFunds = ({ signing }: NegotiatedChannel): boolean => signing !== 'va
 
 /** Enforces `max_htlc_outputs`, which follows the rule for `max_accepted_htlcs` but leaves out trimmed HTLCs. */
 const outputsViolation = ({ maxHtlcOutputs = Infinity }: SideParameters, sums: Affordability, code: string): Verdict =>
-  must(sums.offeredOutputs <= maxHtlcOutputs, code, `at most ${maxHtlcOutputs} HTLC outputs`, sums.offeredOutputs);
+  must(
+    sums.offeredOutputs <= maxHtlcOutputs,
+    code,
+    peerText`at most ${maxHtlcOutputs} HTLC outputs`,
+    sums.offeredOutputs,
+  );
 
 /**
  * Checks whether we may offer an HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). The HTLC must be valid in both
@@ -66,15 +72,15 @@ function offerViolationOn(
       must(
         add.amountMsat >= remote.htlcMinimumMsat,
         'htlc_below_minimum',
-        `an amount of at least the peer's htlc_minimum_msat ${remote.htlcMinimumMsat}`,
+        peerText`an amount of at least the peer's htlc_minimum_msat ${remote.htlcMinimumMsat}`,
         add.amountMsat,
       ),
-    () => must(add.cltvExpiry < CLTV_LIMIT, 'htlc_cltv', `cltv_expiry below ${CLTV_LIMIT}`, add.cltvExpiry),
+    () => must(add.cltvExpiry < CLTV_LIMIT, 'htlc_cltv', peerText`cltv_expiry below ${CLTV_LIMIT}`, add.cltvExpiry),
     () =>
       must(
         theirs.offeredCount <= remote.maxAcceptedHtlcs,
         'htlc_too_many',
-        `at most ${remote.maxAcceptedHtlcs} HTLCs offered at once`,
+        peerText`at most ${remote.maxAcceptedHtlcs} HTLCs offered at once`,
         theirs.offeredCount,
       ),
     () => outputsViolation(remote, theirs, 'htlc_too_many'),
@@ -82,7 +88,7 @@ function offerViolationOn(
       must(
         theirs.offeredMsat <= remote.maxHtlcValueInFlightMsat,
         'htlc_value_in_flight',
-        `at most ${remote.maxHtlcValueInFlightMsat} msat in flight`,
+        peerText`at most ${remote.maxHtlcValueInFlightMsat} msat in flight`,
         theirs.offeredMsat,
       ),
   );
@@ -94,7 +100,7 @@ function offerViolationOn(
       return must(
         leftMsat >= keepMsat,
         'htlc_unaffordable',
-        `at least ${keepMsat} msat to remain (reserve, fee and anchors)`,
+        peerText`at least ${keepMsat} msat to remain (reserve, fee and anchors)`,
         leftMsat,
       );
     },
@@ -107,7 +113,7 @@ function offerViolationOn(
         return must(
           costMsat === 0n || leftMsat >= keepMsat,
           'htlc_opener_unaffordable',
-          `the opener to keep at least ${keepMsat} msat`,
+          peerText`the opener to keep at least ${keepMsat} msat`,
           leftMsat,
         );
       }
@@ -121,7 +127,7 @@ function offerViolationOn(
       return must(
         spiked.localMsat >= keepMsat,
         'htlc_fee_spike_buffer',
-        `at least ${keepMsat} msat to remain (reserve, and the fee at twice the feerate with one more HTLC)`,
+        peerText`at least ${keepMsat} msat to remain (reserve, and the fee at twice the feerate with one more HTLC)`,
         spiked.localMsat,
       );
     },
@@ -130,7 +136,7 @@ function offerViolationOn(
       must(
         maxOf(theirs.dustMsat, ours.dustMsat) <= policy.maxDustHtlcExposureMsat,
         'htlc_dust_exposure',
-        `at most ${policy.maxDustHtlcExposureMsat} msat in HTLCs too small for an output`,
+        peerText`at most ${policy.maxDustHtlcExposureMsat} msat in HTLCs too small for an output`,
         maxOf(theirs.dustMsat, ours.dustMsat),
       ),
     () => exposureViolation(channel, policy, htlcs, 'local', { amountMsat: add.amountMsat }),
@@ -173,20 +179,27 @@ function addViolation(
   const ours = affordability(channel, htlcs, 'local', 'next', 'remote', message.amountMsat, { isFree: isNewToPeer });
   const keepMsat = toMsat(local.channelReserveSatoshis) + (channel.isOpener ? 0n : ours.openerCostMsat);
   return firstViolation(
-    () => must(message.id === channel.nextRemoteHtlcId, 'add_id', `HTLC id ${channel.nextRemoteHtlcId}`, message.id),
+    () =>
+      must(
+        message.id === channel.nextRemoteHtlcId,
+        'add_id',
+        peerText`HTLC id ${channel.nextRemoteHtlcId}`,
+        message.id,
+      ),
     () =>
       must(
         message.amountMsat > 0n && message.amountMsat >= local.htlcMinimumMsat,
         'add_below_minimum',
-        `an amount above 0 and of at least ${local.htlcMinimumMsat} msat`,
+        peerText`an amount above 0 and of at least ${local.htlcMinimumMsat} msat`,
         message.amountMsat,
       ),
-    () => must(message.cltvExpiry < CLTV_LIMIT, 'add_cltv', `cltv_expiry below ${CLTV_LIMIT}`, message.cltvExpiry),
+    () =>
+      must(message.cltvExpiry < CLTV_LIMIT, 'add_cltv', peerText`cltv_expiry below ${CLTV_LIMIT}`, message.cltvExpiry),
     () =>
       must(
         ours.offeredCount <= local.maxAcceptedHtlcs,
         'add_too_many',
-        `at most ${local.maxAcceptedHtlcs} HTLCs`,
+        peerText`at most ${local.maxAcceptedHtlcs} HTLCs`,
         ours.offeredCount,
       ),
     () => outputsViolation(local, ours, 'add_too_many'),
@@ -194,14 +207,14 @@ function addViolation(
       must(
         ours.offeredMsat <= local.maxHtlcValueInFlightMsat,
         'add_value_in_flight',
-        `at most ${local.maxHtlcValueInFlightMsat} msat in flight`,
+        peerText`at most ${local.maxHtlcValueInFlightMsat} msat in flight`,
         ours.offeredMsat,
       ),
     () =>
       must(
         ours.remoteMsat >= keepMsat || !checksFunds(channel),
         'add_unaffordable',
-        `the sender to keep at least ${keepMsat} msat`,
+        peerText`the sender to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
     // Enforce the limit on fee exposure (commitment fee plus dust) as soon as the HTLC arrives. Failing the HTLC back
@@ -228,25 +241,25 @@ function removalViolation(
   if (htlc?.state !== 'SENT_ADD_ACK_REVOCATION') {
     return new ChannelViolation(
       'remove_unknown_htlc',
-      `expected an irrevocably committed HTLC, got ${message.type} for id ${message.id} (${htlc?.state ?? 'unknown'})`,
+      peerText`expected an irrevocably committed HTLC, got ${message.type} for id ${message.id} (${htlc?.state ?? 'unknown'})`,
     );
   }
   if (message.type === 'update_fulfill_htlc' && !equals(sha256(message.paymentPreimage), htlc.details.paymentHash)) {
     return new ChannelViolation(
       'remove_wrong_preimage',
-      `expected the preimage of HTLC ${message.id}'s payment hash, got another`,
+      peerText`expected the preimage of HTLC ${message.id}'s payment hash, got another`,
     );
   }
   if (message.type !== 'update_fulfill_htlc' && htlc.removal?.kind === 'fulfilled') {
     return new ChannelViolation(
       'remove_after_preimage',
-      `expected the preimage of HTLC ${message.id} again, got ${message.type}`,
+      peerText`expected the preimage of HTLC ${message.id} again, got ${message.type}`,
     );
   }
   if (message.type === 'update_fail_malformed_htlc' && (message.failureCode & BADONION) === 0) {
     return new ChannelViolation(
       'remove_not_badonion',
-      `expected a failure code with BADONION, got ${message.failureCode}`,
+      peerText`expected a failure code with BADONION, got ${message.failureCode}`,
     );
   }
   return undefined;
@@ -272,7 +285,7 @@ function feeUpdateViolation(
       must(
         ours.remoteMsat >= keepMsat || !checksFunds(channel),
         'fee_unaffordable',
-        `the opener to keep at least ${keepMsat} msat`,
+        peerText`the opener to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
   );
@@ -290,7 +303,7 @@ function newFeerateViolation(
   feeratePerKw: number,
 ): Verdict {
   if (!formatRulesOf(channel).hasFeerate)
-    return new ChannelViolation('fee_not_allowed', 'expected no update_fee, since the commitments have no fee');
+    return new ChannelViolation('fee_not_allowed', peerText`expected no update_fee, since the commitments have no fee`);
   if (feeratePerKw <= highestPendingFeerate(channel))
     return feerateViolation(policy, policy.maxFeeratePerKw, feeratePerKw, 'warning');
   return (

@@ -2,6 +2,7 @@
  * Handles the updates that a node's validating signer does not allow. The node holds each `commitment_signed` until its
  * signer has signed it, so the peer knows nothing of a commitment that the signer has refused.
  */
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { stateBefore } from '../../htlc/htlc-states.ts';
 import type { HtlcState } from '../../htlc/htlc.machine.ts';
 import type { ChannelContext, Step } from '../context.ts';
@@ -45,7 +46,7 @@ export const signerRefusalActions = {
       context,
       new ChannelViolation(
         'fee_too_high',
-        `expected a feerate of at most ${maxFeeratePerKw} sat/kw, got ${feeratePerKw}`,
+        peerText`expected a feerate of at most ${maxFeeratePerKw} sat/kw, got ${feeratePerKw}`,
       ),
     ),
   ),

@@ -1,14 +1,15 @@
 import { equals } from 'uint8arrays/equals';
-import { fromString } from 'uint8arrays/from-string';
 import { decodeGossip, isBroadcast } from '../../../protocols/gossip/gossip-message.ts';
 import { isReadable } from '../../../protocols/gossip/readable.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, readMessage } from '../../../protocols/wire/messages.ts';
+import { peerText, printable } from '../../../protocols/wire/peer-text.ts';
 import { memoized } from '../../common/memoized.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
-import { messageOf, NetworkError } from '../../lightning/network/errors.ts';
+import { GossipSyncError } from '../../lightning/gossip/errors.ts';
+import { NetworkError } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipNews } from '../../lightning/network/network.ts';
 import type { PeerLink } from '../tcp/peer-link.ts';
@@ -39,7 +40,6 @@ const ROOM_INTERVAL_MS = 20;
  * filters at any time.
  */
 const MAX_REQUESTS = 4;
-const MAX_WARNING_BYTES = 1_000;
 /** In this time a busy peer handles an announcement that it has made itself. */
 const HOLD_MS = 3_000;
 
@@ -187,12 +187,8 @@ export class GossipPartner {
       try {
         await this.#send(messages);
       } catch (error) {
-        const data = fromString(
-          messageOf(error)
-            .replace(/[^\x20-\x7e]/g, '?')
-            .slice(0, MAX_WARNING_BYTES),
-          'ascii',
-        );
+        const cause = error instanceof GossipSyncError ? error.code : 'try again later';
+        const data = printable(peerText`the query could not be answered: ${cause}`);
         // BOLT 1: a warning reports the query that could not be answered, and the link stays.
         this.#options.link.send([encodeMessage({ type: 'warning', channelId: ALL_CHANNELS, data })]);
       } finally {

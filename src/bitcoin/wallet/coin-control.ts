@@ -23,10 +23,6 @@ const refusal = (utxo: Outpoint, problem: keyof typeof PROBLEMS): WalletError =>
     problem,
   });
 
-/** A peer must not learn which UTXOs the owner chose, so it gets this reason when one has become unavailable. */
-export const reasonForPeer = (error: WalletError): string =>
-  error.code === 'utxo_unavailable' ? 'a UTXO of the funding transaction is no longer available' : error.message;
-
 /** All methods run within the caller's database transaction, and throw `WalletError` `utxo_unavailable`. */
 export class CoinControl {
   readonly #database: Database;

@@ -12,7 +12,7 @@ type EventOf<T extends Type> = Extract<JournalEvent, { readonly type: T }>;
 
 const event = <T extends Type>(
   type: T,
-  shape: { readonly [K in Exclude<keyof EventOf<T>, 'type'>]-?: z.core.$ZodType<EventOf<T>[K]> },
+  shape: { readonly [K in Exclude<keyof EventOf<T>, 'type' | 'peerText'>]-?: z.core.$ZodType<EventOf<T>[K]> },
 ): z.ZodType<EventOf<T>> => z.strictObject({ type: z.literal(type), ...shape }) as unknown as z.ZodType<EventOf<T>>;
 
 const events: { readonly [T in Type]: z.ZodType<EventOf<T>> } = {

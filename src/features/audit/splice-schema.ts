@@ -27,6 +27,7 @@ import type {
 import { MAX_COUNT } from '../../../machines/interactive/rules.ts';
 import { MAX_SATOSHIS } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { PeerText } from '../../../protocols/wire/peer-text.ts';
 import {
   amount,
   announcementSignatures,
@@ -120,7 +121,7 @@ const construction = object<Construction>({
   inputs: z.array(object<AddedInput>({ ...spentFields, serialId: amount, sequence: u32 })).max(MAX_PARTS),
   outputs: z.array(object<AddedOutput>({ ...outputFields, serialId: amount })).max(MAX_PARTS),
   received: object<Construction['received']>({ inputs: count, outputs: count, prevtxBytes: count }),
-  failure: text.optional(),
+  failure: text.pipe(z.custom<PeerText>()).optional(),
 });
 
 const splice = object<Splice>({

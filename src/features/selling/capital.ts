@@ -1,6 +1,7 @@
 import { chainCostSat, forceCloseExtraSat } from '../../../machines/liquidity/sale-prices.ts';
 import { BUDGET_PERIOD_MS } from '../../../machines/liquidity/sale.ts';
 import { maxOf, minOf, sumOf, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../../bitcoin/wallet/fee-reserve.ts';
 import { rowNameOf } from '../../common/storage/damaged-rows.ts';
 import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
@@ -13,14 +14,13 @@ import type { Sale } from './sale-store.ts';
 import type { ChannelSales } from './sales.ts';
 import type { SellingSettings } from './settings.ts';
 
-/** Buyers read these reasons too, so they name no amounts. */
 export const SHORTAGES = {
-  capital: 'the provider has too little capital left on offer',
-  coins: "the provider's wallet has too few coins",
-  budget: "the provider's daily budget for unpaid channels is used up",
-  losses: "the provider's daily budget for losses is used up",
-  unpaid: "too much of the provider's capital is in unpaid channels",
-  damaged: 'the provider sells no channels at present',
+  capital: peerText`the provider has too little capital left on offer`,
+  coins: peerText`the provider's wallet has too few coins`,
+  budget: peerText`the provider's daily budget for unpaid channels is used up`,
+  losses: peerText`the provider's daily budget for losses is used up`,
+  unpaid: peerText`too much of the provider's capital is in unpaid channels`,
+  damaged: peerText`the provider sells no channels at present`,
 } as const;
 
 export type Shortage = keyof typeof SHORTAGES;
@@ -114,7 +114,7 @@ export class Capital {
   }
 
   /** Tells the owner that a buyer was turned away, and returns the reason. To be sold out is no cause for alarm. */
-  refuse(shortage: Shortage): string {
+  refuse(shortage: Shortage): PeerText {
     const message = `a channel could not be sold: ${this.#damage() ?? SHORTAGES[shortage]}`;
     if (shortage !== 'capital') this.#parts.alarms.raise('sale_refused', 'provider', { message });
     return SHORTAGES[shortage];

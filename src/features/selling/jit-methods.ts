@@ -7,6 +7,7 @@ import { encodeJson } from '../../../protocols/json.ts';
 import { LSPS_CODES, LspsRefusal } from '../../../protocols/lsps/errors.ts';
 import type { OpeningFeeParams } from '../../../protocols/lsps/lsps2.ts';
 import { maxOf, sumOf, toMsat, type Msat, type NodeId, type Sat } from '../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import type { LspsHandlers } from '../../lightning/lsps/lsps-link.ts';
 import type { Selling } from './context.ts';
@@ -28,7 +29,7 @@ export function jitMethods(
     macOf(encodeJson({ ...params, buyer, valid_until: Date.parse(params.valid_until), promise: undefined }));
   return {
     async 'lsps2.get_info'(buyer, { token }) {
-      if (token) throw new LspsRefusal(LSPS_CODES.unknownJitToken, 'unrecognized_or_stale_token');
+      if (token) throw new LspsRefusal(LSPS_CODES.unknownJitToken, peerText`unrecognized_or_stale_token`);
       const feeratePerKw = await feerates.forPrices();
       const feeMsat = toMsat(priceSat(settings, settings.jitChannelSat, feeratePerKw));
       const params = {
@@ -48,11 +49,11 @@ export function jitMethods(
       const expiresAtMs = Date.parse(params.valid_until);
       // The MACs of both texts are compared, so the time that this takes tells nothing about the right promise.
       if (!(expiresAtMs > clock.now()) || macOf(params.promise) !== macOf(promiseOf(buyer, params)))
-        throw new LspsRefusal(LSPS_CODES.invalidOpeningFeeParams, 'invalid_opening_fee_params');
+        throw new LspsRefusal(LSPS_CODES.invalidOpeningFeeParams, peerText`invalid_opening_fee_params`);
       const paymentMsat = size ?? undefined;
       if (paymentMsat !== undefined) checkSize(selling, buyer, params, paymentMsat);
       if (jitCapacitySat(settings, paymentMsat ?? 0n) > largestChannelSat(selling, buyer, await feerates.forPrices()))
-        throw rejection('the provider cannot open such a channel at present');
+        throw rejection(peerText`the provider cannot open such a channel at present`);
       const { cltvExpiryDelta } = forwardingPolicy;
       return payments.inTurnApi.begin(() => {
         const hasChannel = channels.ofPeer(buyer).some(({ isConfirmed }) => isConfirmed);
@@ -81,13 +82,13 @@ function largestChannelSat({ settings, capital, sales, options }: Selling, buyer
 function checkSize({ channels }: Selling, buyer: NodeId, params: OpeningFeeParams, paymentMsat: Msat): void {
   const { min_payment_size_msat: leastMsat, max_payment_size_msat: mostMsat } = params;
   if (paymentMsat < leastMsat) {
-    const message = `expected a payment of at least ${leastMsat} msat`;
-    throw new LspsRefusal(LSPS_CODES.paymentTooSmall, 'payment_size_too_small', { message });
+    const message = peerText`expected a payment of at least ${leastMsat} msat`;
+    throw new LspsRefusal(LSPS_CODES.paymentTooSmall, peerText`payment_size_too_small`, { message });
   }
-  const tooLarge = (message: string): LspsRefusal =>
-    new LspsRefusal(LSPS_CODES.paymentTooLarge, 'payment_size_too_large', { message });
-  if (paymentMsat > mostMsat) throw tooLarge(`expected a payment of at most ${mostMsat} msat`);
+  const tooLarge = (message: PeerText): LspsRefusal =>
+    new LspsRefusal(LSPS_CODES.paymentTooLarge, peerText`payment_size_too_large`, { message });
+  if (paymentMsat > mostMsat) throw tooLarge(peerText`expected a payment of at most ${mostMsat} msat`);
   const others = [...channels.all()].filter(({ nodeId, lifecycle }) => nodeId !== buyer && lifecycle === 'normal');
   if (paymentMsat > sumOf(others.map(({ data }) => data.toRemoteMsat)))
-    throw tooLarge("the provider's own channels cannot receive this amount");
+    throw tooLarge(peerText`the provider's own channels cannot receive this amount`);
 }

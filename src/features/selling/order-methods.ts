@@ -4,6 +4,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { LSPS_CODES, LspsRefusal } from '../../../protocols/lsps/errors.ts';
 import type { LspsParams, LspsResult } from '../../../protocols/lsps/methods.ts';
 import { toMsat, toSatFloor, type NodeId } from '../../../protocols/units.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { LspsHandlers } from '../../lightning/lsps/lsps-link.ts';
 import { SHORTAGES } from './capital.ts';
 import type { Selling } from './context.ts';
@@ -55,10 +56,10 @@ export function orderMethods(selling: Selling): Pick<LspsHandlers, Extract<keyof
 
 /** Throws the errors of bLIP 51, "2. lsps1.create_order". */
 function checkRequest(request: Request, options: Options): void {
-  if (request.token) throw new LspsRefusal(LSPS_CODES.unknownOrderToken, 'Unrecognized or stale token');
+  if (request.token) throw new LspsRefusal(LSPS_CODES.unknownOrderToken, peerText`Unrecognized or stale token`);
   if (request.channel_expiry_blocks === 0) {
-    const data = { property: 'channel_expiry_blocks', message: 'expected at least 1 block', unrecognized: [] };
-    throw new LspsRefusal(LSPS_CODES.invalidParams, 'Invalid params', data);
+    const data = { property: 'channel_expiry_blocks', message: peerText`expected at least 1 block`, unrecognized: [] };
+    throw new LspsRefusal(LSPS_CODES.invalidParams, peerText`Invalid params`, data);
   }
   const limits = [
     ['min_initial_lsp_balance_sat', request.lsp_balance_sat, 'sat of capacity'],
@@ -71,8 +72,8 @@ function checkRequest(request: Request, options: Options): void {
   for (const [property, value, unit] of limits) {
     const [limit, isMinimum] = [options[property], property.startsWith('min')];
     if (isMinimum ? value >= limit : value <= limit) continue;
-    const message = `expected at ${isMinimum ? 'least' : 'most'} ${limit} ${unit}, got ${value}`;
-    throw new LspsRefusal(LSPS_CODES.optionMismatch, 'Option mismatch', { property, message });
+    const message = peerText`expected at ${isMinimum ? 'least' : 'most'} ${limit} ${unit}, got ${value}`;
+    throw new LspsRefusal(LSPS_CODES.optionMismatch, peerText`Option mismatch`, { property, message });
   }
 }
 
@@ -134,7 +135,7 @@ function paymentState(
 }
 
 function orderView(sale: Sale | undefined, nowMs: number): LspsResult<'lsps1.get_order'> {
-  if (sale?.order === undefined) throw new LspsRefusal(LSPS_CODES.orderNotFound, 'Not found');
+  if (sale?.order === undefined) throw new LspsRefusal(LSPS_CODES.orderNotFound, peerText`Not found`);
   const { order, funding, leaseBlocks } = sale;
   const hasFailed = sale.problem !== undefined || (sale.state === 'awaitingPayment' && nowMs >= order.expiresAtMs);
   return {

@@ -1,4 +1,5 @@
 import { LSPS_CODES, LspsRefusal } from '../../../protocols/lsps/errors.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { NodeOptions } from '../../api/core-parts.ts';
 import type { OpenRequest } from '../../lightning/channels/opening/channel-opener.ts';
 import { commitmentFeerate } from '../../lightning/fees/feerates.ts';
@@ -42,7 +43,7 @@ export class SaleFeerates {
   async forPrices(): Promise<number> {
     if (this.now() === undefined) await this.#fetching;
     if (this.#known !== undefined) return this.#known.fundingFeeratePerKw;
-    throw new LspsRefusal(LSPS_CODES.internalError, 'the provider has no fee estimate at present');
+    throw new LspsRefusal(LSPS_CODES.internalError, peerText`the provider has no fee estimate at present`);
   }
 
   async #fetch(): Promise<void> {

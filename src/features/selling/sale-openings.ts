@@ -4,6 +4,7 @@ import { chainCostSat, forceCloseExtraSat } from '../../../machines/liquidity/sa
 import { harmless, shortened } from '../../../protocols/harmless-text.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { WalletError } from '../../bitcoin/wallet/wallet.ts';
 import { failureWords } from '../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -35,7 +36,7 @@ interface Accepted {
 
 interface Refusal {
   readonly channelIndex: number;
-  readonly reason: string;
+  readonly reason: PeerText;
 }
 
 /** Opens the channels of sales, and tells each sale how that ended. All methods must be called within a turn. */
@@ -121,7 +122,11 @@ export class SaleOpenings {
         this.#accepted.delete(opening);
         if (refusal !== undefined) {
           const { channelIndex, reason } = refusal;
-          dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason } });
+          dispatcher.submit({
+            to: 'channel',
+            channelIndex,
+            event: { type: 'fundingUnavailable', reason, peerText: reason },
+          });
         } else if (this.#isUnderWay(opening)) {
           this.#signing.add(opening);
           fund();
@@ -138,13 +143,13 @@ export class SaleOpenings {
   #refusal({ channels, feeratePerKw, payment }: Opening, feeSat: Sat | undefined): Refusal | undefined {
     const { sales, capital, payments, options } = this.#selling;
     for (const [place, channel] of channels.toReversed().entries()) {
-      const because = (reason: string): Refusal => ({ channelIndex: channel.index, reason });
+      const because = (reason: PeerText): Refusal => ({ channelIndex: channel.index, reason });
       const sale = sales.ofChannel(channel.index);
       if (feeSat === undefined) return because(capital.refuse('coins'));
       if (sale === undefined || payment?.parts.some(({ key }) => !payments.inTurnApi.held.has(key)))
-        return because('the payment is no longer held');
+        return because(peerText`the payment is no longer held`);
       if (payment !== undefined && sharesOver(channel, payment) === undefined)
-        return because("the payment does not fit the buyer's HTLC limits or channel reserve");
+        return because(peerText`the payment does not fit the buyer's HTLC limits or channel reserve`);
       // With the place added, the rounded shares sum to the fee.
       const fundingFeeSat = (feeSat + BigInt(place)) / BigInt(channels.length);
       const costSat = chainCostSat(feeratePerKw, fundingFeeSat);

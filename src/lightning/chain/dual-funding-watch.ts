@@ -8,6 +8,7 @@ import { attemptsOf, attemptWithTxid, isDualFundingPending } from '../../../mach
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import { largestFirst } from '../../bitcoin/wallet/coin-selection.ts';
@@ -37,6 +38,9 @@ export const MISSING_BLOCKS = 6;
  * UTXOs by double-spending the transaction.
  */
 export const STALLED_BLOCKS = 144;
+
+const TOO_SLOW = peerText`the peer did not go on in time`;
+const DOUBLE_SPENT = peerText`another transaction spent the coins of the funding`;
 
 /**
  * How long the peer may take for each phase of a dual-funded open. A phase is a group of states in the `funding` region
@@ -94,7 +98,7 @@ export class DualFundingWatch {
     if (withheldAttempt(channel) === undefined) alarms.clear('unconfirmed', alarmKeyOf(channel));
     const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
     const phase = PHASES.find(({ states }) => states.some(isIn));
-    const abort = (): void => submit(index, { type: 'abortSplice', reason: 'the peer did not go on in time' });
+    const abort = (): void => submit(index, { type: 'abortSplice', reason: TOO_SLOW, peerText: TOO_SLOW });
     if (phase === undefined) tasks.cancel(`${index}`);
     else if (phase !== this.#phases.get(index)) tasks.after(phase.patienceMs, abort, `${index}`);
     if (isOpening) this.#phases.set(index, phase);
@@ -144,7 +148,7 @@ export class DualFundingWatch {
     const depth = height + 1 - Math.max(...attemptsOf(data).map(({ rival }) => rival?.blockHeight ?? height));
     if (!hasOwnFunds(data) || depth >= irrevocableDepth) submit(index, { type: 'fundingDoubleSpent' });
     else if (lifecycle !== 'failed')
-      submit(index, { type: 'fundingUnavailable', reason: 'another transaction spent the coins of the funding' });
+      submit(index, { type: 'fundingUnavailable', reason: DOUBLE_SPENT, peerText: DOUBLE_SPENT });
   }
 
   /**

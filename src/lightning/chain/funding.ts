@@ -9,10 +9,8 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '../../bitcoin/chain/errors.ts';
 import { packageOf, packagesOf } from '../../bitcoin/chain/packages.ts';
-import { reasonForPeer } from '../../bitcoin/wallet/coin-control.ts';
 import { WalletError, type UtxoChoice, type Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
-import { ungrouped } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import { awaitsClosingTransaction, hasPendingDualFunding, isUnconfirmed } from '../channels/channel-tests.ts';
@@ -111,10 +109,8 @@ export class Funding {
         submit(channelIndex, { ...made, outputIndex: outputIndexes[place] ?? 0 });
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;
-      // Remove the thousands separators from the numbers in `reason`. The text is also sent to the peer in an `error`
-      // message, and must therefore be ASCII.
       for (const channelIndex of requests.keys())
-        submit(channelIndex, { type: 'fundingUnavailable', reason: ungrouped(reasonForPeer(error)) });
+        submit(channelIndex, { type: 'fundingUnavailable', reason: error.message });
     }
   }
 

@@ -445,6 +445,8 @@ export class LiveChannel {
 
   #journalEvent(event: ExternalChannelEvent): JournalEvent {
     if (event.type === 'message') return { type: 'message', name: event.message.type };
+    // The text for the peer changes no state, and the format of audit files has no place for it.
+    if ('peerText' in event) return { type: event.type, reason: event.reason };
     return event.type === 'restored' ? { type: 'restored', policy: this.#policy } : event;
   }
 

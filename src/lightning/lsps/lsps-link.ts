@@ -14,6 +14,7 @@ import {
 import type { LspsMethod, LspsParams, LspsResult } from '../../../protocols/lsps/methods.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
@@ -106,7 +107,7 @@ export class LspsLink {
     if (frame === undefined) {
       this.#options.peerLog(nodeId)?.warn({ peer: nodeId }, 'the peer sent an LSPS message that is not JSON-RPC 2.0');
       if (isAdmitted && this.#handlers !== undefined)
-        this.#send(nodeId, writeRefusal(null, new LspsRefusal(LSPS_CODES.parseError, 'Parse error')));
+        this.#send(nodeId, writeRefusal(null, new LspsRefusal(LSPS_CODES.parseError, peerText`Parse error`)));
     } else if (!('method' in frame)) {
       const call = this.#calls.get(frame.id ?? '');
       if (call?.nodeId === nodeId) call.resolve(frame);
@@ -122,7 +123,7 @@ export class LspsLink {
   async #answer(nodeId: NodeId, id: RequestId, { method, params }: RpcRequest): Promise<Uint8Array> {
     const handlers = this.#handlers;
     if (handlers === undefined || !Object.hasOwn(handlers, method))
-      return writeRefusal(id, new LspsRefusal(LSPS_CODES.methodNotFound, 'Method not found'));
+      return writeRefusal(id, new LspsRefusal(LSPS_CODES.methodNotFound, peerText`Method not found`));
     const handle = async <M extends LspsMethod>(name: M): Promise<Uint8Array> =>
       writeResult(id, name, await handlers[name](nodeId, readParams(name, params)));
     try {
@@ -130,7 +131,7 @@ export class LspsLink {
     } catch (error) {
       if (error instanceof LspsRefusal) return writeRefusal(id, error);
       this.#options.peerLog(nodeId)?.error({ err: error, peer: nodeId }, `${method} could not be answered`);
-      return writeRefusal(id, new LspsRefusal(LSPS_CODES.internalError, 'Internal error'));
+      return writeRefusal(id, new LspsRefusal(LSPS_CODES.internalError, peerText`Internal error`));
     }
   }
 

@@ -8,6 +8,7 @@ import { chainsFor, encodeOffer, offerId, readOffer, writeOffer, type Offer } fr
 import { fromText } from '../../../protocols/offer/text.ts';
 import { CONTENT_TYPES } from '../../../protocols/onion/message-payload.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { invoicedMsat, minorUnitsOf, type FiatPrice } from '../../common/currencies.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import { StorageError } from '../../common/storage/database.ts';
@@ -133,7 +134,7 @@ export class Offers {
     if (request === undefined || !cameAsNamed(message, purposeOf(request), request.offerPaths)) return;
     const id = hexOf(offerId(request));
     const offer = this.store.get(id);
-    if (offer === undefined) return reply(this.#node, message, refusal('this node has no such offer'));
+    if (offer === undefined) return reply(this.#node, message, refusal(peerText`this node has no such offer`));
     // A turn cannot wait for a rate. The id covers the currency, so no stranger chooses what the sources are asked.
     const asked = offer.state === 'active' ? fiatPriceOf(request, request.invreqQuantity) : undefined;
     const price = asked && (await this.#converted(asked));
@@ -159,7 +160,7 @@ export class Offers {
     const offer = this.actors.get(id);
     if (effect?.type !== 'invoice' || offer === undefined) return undefined;
     if (requestBytes > encodeOffer(request).length + MAX_ADDED_BYTES)
-      return refusal(`the request adds more than ${MAX_ADDED_BYTES} bytes to the offer: shorten its note`);
+      return refusal(peerText`the request adds more than ${MAX_ADDED_BYTES} bytes to the offer: shorten its note`);
     try {
       return { type: CONTENT_TYPES.invoice, value: fromText('lni', this.#invoiceFor(offer, request, price)) };
     } catch (error) {
@@ -167,8 +168,7 @@ export class Offers {
       if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
       const level = this.#warnings.take('') ? 'warn' : 'debug';
       this.#node.logger[level]({ offer: id }, `a request for an offer got no invoice: ${error.message}`);
-      // The cause may tell a stranger about this node's channels.
-      return refusal('the issuer cannot take a payment now: try again later');
+      return refusal(peerText`the issuer cannot take a payment now: try again later`);
     }
   }
 

@@ -17,6 +17,7 @@ import {
   type Bolt12Invoice,
 } from '../../../protocols/offer/invoice.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import type { Received } from '../onion-messages/types.ts';
 import { PaymentError } from '../payments/errors.ts';
@@ -142,7 +143,7 @@ export class Payouts {
     const invoice = readOrRefuse(node, message, () => decodeBolt12Invoice(message.content.value));
     if (invoice === undefined || !cameAsNamed(message, purposeOf(invoice.invreqMetadata), invoice.invreqPaths)) return;
     const payout = this.store.get(hexOf(requestId(invoice)));
-    if (payout === undefined) return reply(node, message, refusal('this node has no such invoice request'));
+    if (payout === undefined) return reply(node, message, refusal(peerText`this node has no such invoice request`));
     const isValid = readOrRefuse(node, message, () => {
       checkAnswer(invoice, readInvoiceRequest(payout.text));
       checkInvoice(invoice, contextOf(node));
@@ -186,7 +187,8 @@ export class Payouts {
     for (const effect of effects) {
       const sender = this.#senders.get(id);
       // The cause may tell a stranger about this node's channels and budgets.
-      if (effect.type === 'reportFailure' && sender !== undefined) this.#refuse(sender, 'the payment has failed');
+      if (effect.type === 'reportFailure' && sender !== undefined)
+        this.#refuse(sender, peerText`the payment has failed`);
       if (effect.type === 'unexpected')
         this.#node.onUnexpected({
           actor: 'payout',
@@ -198,7 +200,7 @@ export class Payouts {
     return effects;
   }
 
-  #refuse(message: Received, reason: string): void {
+  #refuse(message: Received, reason: PeerText): void {
     this.#node.inTurnApi.afterCommit(() => reply(this.#node, message, refusal(reason)));
   }
 }

@@ -2,6 +2,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { OfferError } from '../../../protocols/offer/errors.ts';
 import { encodeInvoiceError, invoiceErrorOf } from '../../../protocols/offer/invoice-error.ts';
 import { CONTENT_TYPES } from '../../../protocols/onion/message-payload.ts';
+import type { PeerText } from '../../../protocols/wire/peer-text.ts';
 import type { Content, Received } from '../onion-messages/types.ts';
 import type { Surroundings } from './options.ts';
 
@@ -13,8 +14,8 @@ export function reply({ messenger, logger }: Surroundings, message: Received, co
   });
 }
 
-/** Returns an `invoice_error` (BOLT 12, "Invoice Errors"). */
-export const refusal = (reason: string | OfferError): Content => ({
+/** Returns an `invoice_error` (BOLT 12, "Invoice Errors"). An `OfferError` describes only the other node's message. */
+export const refusal = (reason: PeerText | OfferError): Content => ({
   type: CONTENT_TYPES.invoiceError,
   value: encodeInvoiceError(reason instanceof OfferError ? invoiceErrorOf(reason) : { error: reason }),
 });

@@ -1,4 +1,3 @@
-import { fromString } from 'uint8arrays';
 import { negotiatedFeatures, type ChannelFeature } from '../../../machines/channel/features.ts';
 import { isBroadcast } from '../../../protocols/gossip/gossip-message.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -11,6 +10,7 @@ import {
   WireError,
   type Message,
 } from '../../../protocols/wire/messages.ts';
+import { peerText, printable } from '../../../protocols/wire/peer-text.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LinkInfo } from '../network/network.ts';
 import { DialQueue } from './dial-queue.ts';
@@ -25,8 +25,6 @@ export interface PeerManagerOptions extends PeerOptions {
   /** Called when the manager forgets a peer that nothing needs any more. */
   readonly onForgotten?: (nodeId: NodeId) => void;
 }
-
-const MAX_WARNING_BYTES = 1_000;
 
 /** Holds the peers and finds them by their node ids. It decodes what they send. */
 export class PeerManager {
@@ -315,7 +313,7 @@ export class PeerManager {
     if (!(error instanceof WireError)) throw error;
     const { peerLog, network } = this.#options;
     peerLog(nodeId)?.warn({ peer: nodeId, code: error.code }, `closing the connection: ${error.message}`);
-    const data = fromString(error.message.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_WARNING_BYTES), 'ascii');
+    const data = printable(peerText`a message could not be decoded: ${error.code}`);
     network.send(nodeId, [encodeMessage({ type: 'warning', channelId: ALL_CHANNELS, data })]);
     void this.disconnect(nodeId, error.message);
   }

@@ -1,9 +1,10 @@
-import { equals, fromString } from 'uint8arrays';
+import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type Message, type MessageOf, type StreamMessage } from '../../../protocols/wire/messages.ts';
+import { peerText, printable, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { PeerStorage } from '../backup/peer-storage.ts';
@@ -163,9 +164,9 @@ export class PeerRouter implements PeerHandlers {
     });
   }
 
-  #warn(channel: LiveChannel, channelId: Uint8Array, reason: string): void {
+  #warn(channel: LiveChannel, channelId: Uint8Array, reason: PeerText): void {
     const { send, disconnectBackoff } = this.#options;
-    send(channel.nodeId, [encodeMessage({ type: 'warning', channelId, data: fromString(reason, 'ascii') })]);
+    send(channel.nodeId, [encodeMessage({ type: 'warning', channelId, data: printable(reason) })]);
     disconnectBackoff.request(channel, reason);
   }
 
@@ -176,7 +177,7 @@ export class PeerRouter implements PeerHandlers {
   #refuseUnknown(nodeId: NodeId, channelId: Uint8Array, turn: Turn): void {
     if (this.#options.storage.mayBeLost(channelId)) return;
     const type = equals(channelId, ALL_CHANNELS) ? 'warning' : 'error';
-    const refusal = encodeMessage({ type, channelId, data: fromString('unknown channel', 'ascii') });
+    const refusal = encodeMessage({ type, channelId, data: printable(peerText`unknown channel`) });
     turn.afterCommit(() => this.#options.send(nodeId, [refusal]));
   }
 

@@ -320,8 +320,7 @@ export class RiskAccount {
       return `${formatSat(toSatCeil(peerMsat))} would be at risk with this peer, and ${own.setting} is ${formatSat(own.maxSat)}`;
     const nodeMsat = countedMsat(after, node);
     if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
-    // Do not include the amount in this message. If we reject a splice, we send the message to the peer, and the peer
-    // must not learn our exposure to other peers.
+    // A token that may not read gets this message if a purchase is refused, so it names no amount.
     return `the money at risk with all peers would exceed ${node.setting}`;
   }
 

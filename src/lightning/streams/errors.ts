@@ -1,4 +1,5 @@
 import { RunnelError } from '../../../protocols/errors.ts';
+import type { PeerText } from '../../../protocols/wire/peer-text.ts';
 
 /**
  * The reasons why a stream channel or a payment can be refused:
@@ -40,5 +41,15 @@ export class StreamError extends RunnelError {
 
   constructor(code: StreamErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
     super(code, message, details);
+  }
+}
+
+/** The payee refuses a stream channel, for a reason that the payer may read. */
+export class StreamRefusal extends StreamError {
+  readonly peerText: PeerText;
+
+  constructor(code: StreamErrorCode, text: PeerText) {
+    super(code, text);
+    this.peerText = text;
   }
 }

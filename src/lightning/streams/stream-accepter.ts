@@ -5,15 +5,15 @@ import { scriptHashOutput, streamScript } from '../../../machines/stream/script.
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
+import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import type { BlockRef, Chain, UnspentOutput } from '../../bitcoin/chain/chain.ts';
 import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
-import { formatSat } from '../../common/amounts.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
-import { StreamError } from './errors.ts';
+import { StreamRefusal } from './errors.ts';
 import { lacksTotal, opened, recovered, stepPayee } from './payee-steps.ts';
 import { isNodeId } from './peers/peer-link.ts';
 import type { PayeeStream } from './stream.ts';
@@ -80,20 +80,23 @@ export class StreamAccepter {
    * The error to report if this node cannot accept stream channels at all, and undefined otherwise. We must report the
    * error before a payer locks funds in a channel.
    */
-  get refusal(): StreamError | undefined {
+  get refusal(): StreamRefusal | undefined {
     if (this.#options.signer.isRemote)
-      return new StreamError(
+      return new StreamRefusal(
         'stream_terms',
-        'a node with a validating signer accepts no stream channels: pay by invoice',
+        peerText`a node with a validating signer accepts no stream channels: pay by invoice`,
       );
     if (this.#options.chain.light === undefined) return undefined;
     const why = 'a light node accepts no stream channels, since it cannot check that their funding output is unspent';
-    return new StreamError('stream_terms', `${why}: pay by invoice, or run the payee with --chain-backend bitcoind`);
+    return new StreamRefusal(
+      'stream_terms',
+      peerText`${why}: pay by invoice, or run the payee with --chain-backend bitcoind`,
+    );
   }
 
   /**
    * Accepts an offered stream channel and returns it. If we already know the channel, returns the existing record.
-   * Rejects with `StreamError`, or with an error from the chain backend.
+   * Rejects with `StreamRefusal`, or with an error from the chain backend.
    */
   async accept(offer: StreamOffer): Promise<PayeeStream> {
     const stream = await this.#findOrAdd(offer);
@@ -106,7 +109,10 @@ export class StreamAccepter {
     // earnings.
     if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
       await this.recover(stream, offer.voucher);
-    throw new StreamError('stream_terms', 'the stream channel already pays for something else here: open a new one');
+    throw new StreamRefusal(
+      'stream_terms',
+      peerText`the stream channel already pays for something else here: open a new one`,
+    );
   }
 
   /**
@@ -141,8 +147,8 @@ export class StreamAccepter {
       checkOutput(terms, output);
       // An immature coinbase output cannot be spent, and a reorg of its block would destroy it permanently.
       if (output.isCoinbase === true && output.confirmations < COINBASE_MATURITY) {
-        const problem = `a coinbase transaction funds the stream channel: offer the channel again after ${COINBASE_MATURITY} confirmations`;
-        throw new StreamError('stream_unfunded', problem);
+        const problem = peerText`a coinbase transaction funds the stream channel: offer the channel again after ${COINBASE_MATURITY} confirmations`;
+        throw new StreamRefusal('stream_unfunded', problem);
       }
       const accepted = await dispatcher.inTurn(() =>
         tip()?.hash === output.tipHash
@@ -152,22 +158,29 @@ export class StreamAccepter {
       if (accepted !== undefined) return accepted;
       await sleep(clock, RETRY_MS);
     }
-    throw new StreamError('chain_moving', 'the node is processing new blocks: offer the channel again in a moment');
+    throw new StreamRefusal(
+      'chain_moving',
+      peerText`the node is processing new blocks: offer the channel again in a moment`,
+    );
   }
 
   #check(terms: StreamTerms, voucher: Voucher, isServed: boolean): void {
     const { streams, currentHeight } = this.#options;
     const { minCapacitySat, leastBlocks, mostBlocks } = streams.steps.margins;
     const { capacitySat, expiryHeight, payerKey, refundKey } = terms;
-    if (capacitySat < minCapacitySat) refuse(`of at least ${formatSat(minCapacitySat)}`, formatSat(capacitySat));
+    if (capacitySat < minCapacitySat) refuse(peerText`of at least ${minCapacitySat} sat`, peerText`${capacitySat} sat`);
     if (!isServed) {
       const blocks = expiryHeight - currentHeight();
       if (blocks < leastBlocks || blocks > mostBlocks)
-        refuse(`that lasts ${leastBlocks} to ${mostBlocks} blocks more`, blocks);
+        refuse(peerText`that lasts ${leastBlocks} to ${mostBlocks} blocks more`, blocks);
     }
-    if (![payerKey, refundKey].every((key) => secp256k1.isPublicKey(key))) refuse('with public keys', 'something else');
+    if (![payerKey, refundKey].every((key) => secp256k1.isPublicKey(key)))
+      refuse(peerText`with public keys`, peerText`something else`);
     if (!isSigned(terms, voucher))
-      throw new StreamError('stream_signature', 'the payer has not signed for this total of this stream channel');
+      throw new StreamRefusal(
+        'stream_signature',
+        peerText`the payer has not signed for this total of this stream channel`,
+      );
   }
 
   /**
@@ -183,12 +196,12 @@ export class StreamAccepter {
   #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
     const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;
     const blocks = terms.expiryHeight - height;
-    if (blocks > mostBlocks) refuse(`that lasts at most ${mostBlocks} blocks more`, blocks);
+    if (blocks > mostBlocks) refuse(peerText`that lasts at most ${mostBlocks} blocks more`, blocks);
     if (!isNodeId(shop)) return;
-    if (confirmations < depth) refuse(`with ${depth} confirmations before its first payment`, confirmations);
+    if (confirmations < depth) refuse(peerText`with ${depth} confirmations before its first payment`, confirmations);
     const channelLifetimeBlocks = blocks + confirmations - 1;
     if (channelLifetimeBlocks < leastBlocks)
-      refuse(`that lasts at least ${leastBlocks} blocks from its confirmation`, channelLifetimeBlocks);
+      refuse(peerText`that lasts at least ${leastBlocks} blocks from its confirmation`, channelLifetimeBlocks);
   }
 
   /** Must be called within a turn. */
@@ -224,7 +237,10 @@ export class StreamAccepter {
     const { streams } = this.#options;
     const payees = streams.all().filter((stream): stream is PayeeStream => stream.role === 'payee');
     if (payees.length >= MAX_CHANNELS)
-      throw new StreamError('stream_limit', `expected fewer than ${MAX_CHANNELS} stream channels that pay this node`);
+      throw new StreamRefusal(
+        'stream_limit',
+        peerText`expected fewer than ${MAX_CHANNELS} stream channels that pay this node`,
+      );
     const [oldest, ...others] = payees.filter(
       ({ state, wasOpen, confirmedHeight }) => state === 'funding' && !wasOpen && confirmedHeight === undefined,
     );
@@ -233,8 +249,8 @@ export class StreamAccepter {
   }
 }
 
-function refuse(expected: string, got: unknown): never {
-  throw new StreamError('stream_terms', `expected a stream channel ${expected}, got ${String(got)}`);
+function refuse(expected: PeerText, got: number | PeerText): never {
+  throw new StreamRefusal('stream_terms', peerText`expected a stream channel ${expected}, got ${got}`);
 }
 
 const isSame = (a: StreamTerms, b: StreamTerms): boolean =>
@@ -245,6 +261,7 @@ const isSame = (a: StreamTerms, b: StreamTerms): boolean =>
 function checkOutput(terms: StreamTerms, output: UnspentOutput | undefined): asserts output is UnspentOutput {
   const script = scriptHashOutput(streamScript(terms));
   if (output !== undefined && output.amountSat === terms.capacitySat && equals(output.script, script)) return;
+  const { txid, outputIndex } = terms.outpoint;
   const problem = output === undefined ? 'has no such output, or it is spent' : 'has another output there';
-  throw new StreamError('stream_unfunded', `the chain ${problem}: ${outpointKey(terms.outpoint)}`);
+  throw new StreamRefusal('stream_unfunded', peerText`the chain ${problem}: ${txid.toReversed()}:${outputIndex}`);
 }

@@ -4,6 +4,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
+import { peerText } from '../../../protocols/wire/peer-text.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Block } from '../../../src/bitcoin/chain/chain.ts';
 import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';
@@ -141,7 +142,7 @@ export class Bench {
       fund: (requests) => this.#leave(`fund ${[...requests.keys()].join(' ')}`),
     });
     this.accepter = new ChannelAccepter({
-      zeroFeeRefusal: () => 'this bench takes no zero-fee channel',
+      zeroFeeRefusal: () => peerText`this bench takes no zero-fee channel`,
       ...opening,
       zeroConfPeers: [],
       isJit: () => false,

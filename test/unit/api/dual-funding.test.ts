@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { sumOf } from '../../../protocols/units.ts';
 import { render } from '../../../src/cli/topics.ts';
-import { formatSat, ungrouped } from '../../../src/common/amounts.ts';
+import { formatSat } from '../../../src/common/amounts.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { apiOfNode } from '../../harness/api/api-of.ts';
@@ -74,7 +74,7 @@ describe('a dual funding', () => {
     expect([onchain.confirmedSat, onchain.reservedSat, onchain.warning, alarms]).toEqual([0n, 0n, undefined, []]);
     const cause = `${formatSat(onchain.unconfirmedSat)} of change becomes spendable once a dual-funded channel confirms`;
     const { address } = await api.newaddress({});
-    await expect(openDual(pair)).rejects.toThrow(ungrouped(cause));
+    await expect(openDual(pair)).rejects.toThrow(cause);
     for (const amount of [{ amountSat: 50_000n }, { all: true }])
       await expect(mesh.outcome(api.withdraw({ address, ...amount }))).rejects.toThrow(cause);
     await mine(mesh);

@@ -291,7 +291,9 @@ describe('a channel with a pending splice', () => {
     bob.options = { maxUnbackedSat: 1_000_000n };
     bob.start();
     await mesh.runFor(130_000);
-    await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(/the peer declined: .*got 250001/);
+    await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(/the peer declined: \D+ too much money at risk \D+$/);
+    const events = carol.node.channelStore.journal(lastOf(carol).index, 0, 1_000).map(({ entry }) => entry.event);
+    expect(events).toContainEqual({ type: 'abortSplice', reason: expect.stringMatching(/got 250\s001/) });
     expect(await paid(mesh, bob, carol, 1_000n)).toBe('succeeded');
     expect([lastOf(carol).data.splices, journalFaults(mesh)]).toEqual([undefined, []]);
   });

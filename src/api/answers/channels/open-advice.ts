@@ -1,7 +1,4 @@
-/**
- * Says what would have made a failed opening work. A channel's own reason is stored and sent to the peer, so the advice
- * goes into the error's hint.
- */
+/** Says what would have made a failed opening work. A channel's own reason is stored, so the advice goes into the hint. */
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { maxOf, minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import { feeFor, transactionWeight } from '../../../bitcoin/wallet/coin-selection.ts';
@@ -47,7 +44,6 @@ export function withFundingAdvice(node: ApiNode, requests: readonly OpenRequest[
 const withHint = (error: OpenError, hint: string): ApiError =>
   new ApiError(kindOf(error), error.code, error.message, { details: error.details, hint });
 
-/** The reason that went to the peer names no UTXO. */
 function choiceAdvice(node: ApiNode, requests: readonly OpenRequest[]): string | undefined {
   try {
     fundingFeeSat(

@@ -9,6 +9,7 @@ import { sumOf, toMsat, toSatFloor } from '../../../../protocols/units.ts';
 import type { TowerAddress } from '../../../../protocols/watchtower/tower-address.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
 import { decodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { NodeApi } from '../../../api/contract.ts';
 import type { SignerInfo } from '../../../api/contract/node.ts';
 import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
@@ -145,18 +146,18 @@ export class LinkedSigner implements RemoteSigner {
     return this.#noting(this.#forecast.refusalOf(paidMsat, 'the withdrawal'));
   }
 
-  refuseChannels(count: number, peersFeeratePerKw?: number): string | undefined {
-    if (!this.#link.signs) return "the node's signer is unreachable: try again later";
+  refuseChannels(count: number, peersFeeratePerKw?: number): PeerText | undefined {
+    if (!this.#link.signs) return peerText`the node's signer is unreachable: try again later`;
     const { maxFeeratePerKw } = this.limits();
     if (peersFeeratePerKw === undefined && this.spends.lagFault !== undefined) return this.spends.lagFault;
-    if ((peersFeeratePerKw ?? 0) > maxFeeratePerKw)
-      return `expected a feerate of at most ${maxFeeratePerKw} sat/kw, got ${peersFeeratePerKw}`;
+    if (peersFeeratePerKw !== undefined && peersFeeratePerKw > maxFeeratePerKw)
+      return peerText`expected a feerate of at most ${maxFeeratePerKw} sat/kw, got ${peersFeeratePerKw}`;
     const hasKeys =
       this.#keys.hasSpare(this.#node.channels.nextIndex) &&
       this.#keys.hasSpare(this.#node.channels.nextIndex + count - 1);
     return hasKeys
       ? undefined
-      : `the node's signer provides keys for at most ${SPARE_CHANNELS} channels at once: try again`;
+      : peerText`the node's signer provides keys for at most ${SPARE_CHANNELS} channels at once: try again`;
   }
 
   intercept(channel: LiveChannel, event: ExternalChannelEvent, before: ChannelData, effects: Effects): Effects {

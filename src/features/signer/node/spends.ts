@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../../protocols/hex.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { CoreParts } from '../../../api/core-parts.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
-import { counted } from '../../../common/text.ts';
 import { MAX_LAG_BLOCKS } from './chain-problem.ts';
 import { pendingOf, type Refused, type SignerLink } from './link.ts';
 import { spendRequest } from './requests.ts';
@@ -25,7 +25,7 @@ export class SignerSpends {
   }
 
   /** Returns a reason if the signer's chain is too far behind for any transaction. */
-  get lagFault(): string | undefined {
+  get lagFault(): PeerText | undefined {
     return this.#link.signs && this.#lag > MAX_LAG_BLOCKS ? this.#lagText : undefined;
   }
 
@@ -59,7 +59,7 @@ export class SignerSpends {
     return this.#node.feed.height - (this.#link.status?.height ?? 0);
   }
 
-  get #lagText(): string {
-    return `the node's signer is ${counted(this.#lag, 'block')} behind: check its bitcoind, and try again`;
+  get #lagText(): PeerText {
+    return peerText`the node's signer is ${this.#lag} blocks behind: check its bitcoind, and try again`;
   }
 }

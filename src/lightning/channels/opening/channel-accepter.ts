@@ -1,4 +1,4 @@
-import { equals, fromString } from 'uint8arrays';
+import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { asOpenChannel } from '../../../../machines/channel/dual-funding/messages.ts';
 import { formatOf, hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
@@ -8,6 +8,7 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { ALL_CHANNELS } from '../../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type MessageOf } from '../../../../protocols/wire/messages.ts';
+import { peerText, printable, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
@@ -29,7 +30,7 @@ export interface ChannelAccepterOptions {
   /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
   /** Returns why the node's validating signer has no keys for this many new channels, if there is a reason. */
-  readonly refuseChannels?: (count: number, feeratePerKw?: number) => string | undefined;
+  readonly refuseChannels?: (count: number, feeratePerKw?: number) => PeerText | undefined;
   readonly slotsFor?: ChannelOpenerOptions['slotsFor'];
   readonly newAlias: () => bigint;
   readonly maxUnfunded?: Readonly<typeof MAX_UNFUNDED> | undefined;
@@ -44,7 +45,7 @@ export interface ChannelAccepterOptions {
    * Checks whether this peer may open a channel with zero-fee commitments now. Returns the reason to refuse the
    * channel, or undefined if the channel is acceptable.
    */
-  readonly zeroFeeRefusal: (nodeId: NodeId) => string | undefined;
+  readonly zeroFeeRefusal: (nodeId: NodeId) => PeerText | undefined;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
   readonly blockHeight: () => number;
   /** Returns our feerate estimate in sat/kw. The limits on commitment feerates are based on this estimate. */
@@ -60,8 +61,7 @@ export interface ChannelAccepterOptions {
  */
 const MAX_UNFUNDED = { perPeer: 4, total: 100 };
 
-const OVER_RISK =
-  'the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel';
+const OVER_RISK = peerText`the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel`;
 
 /** Accepts or refuses requests from peers to open a channel. */
 export class ChannelAccepter {
@@ -100,7 +100,7 @@ export class ChannelAccepter {
         this.#options.refuseChannels?.(1, message.feeratePerKw) ??
         this.#refusal(nodeId, temporaryChannelId, turn));
     if (refusal !== undefined) {
-      const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: fromString(refusal, 'ascii') });
+      const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: printable(refusal) });
       turn.afterCommit(() => send(nodeId, [error]));
       return;
     }
@@ -158,11 +158,12 @@ export class ChannelAccepter {
    * Returns the reason to refuse an `open_channel2`, if any. An `open_channel` always passes this check, since BOLT 2
    * lets us accept it even if `option_dual_fund` is negotiated.
    */
-  #protocolRefusal(nodeId: NodeId, message: MessageOf<'open_channel' | 'open_channel2'>): string | undefined {
+  #protocolRefusal(nodeId: NodeId, message: MessageOf<'open_channel' | 'open_channel2'>): PeerText | undefined {
     if (message.type === 'open_channel') return undefined;
-    if (!this.#options.fundsTogether(nodeId)) return 'expected open_channel, since option_dual_fund is not negotiated';
+    if (!this.#options.fundsTogether(nodeId))
+      return peerText`expected open_channel, since option_dual_fund is not negotiated`;
     return hasVariation(message, 'option_zeroconf')
-      ? 'the accepter does not support zero-conf for dual-funded channels: open an ordinary channel'
+      ? peerText`the accepter does not support zero-conf for dual-funded channels: open an ordinary channel`
       : undefined;
   }
 
@@ -170,15 +171,15 @@ export class ChannelAccepter {
    * Returns the reason why the peer may not open another channel now, if any. These checks run before we spend any work
    * on creating the channel.
    */
-  #refusal(nodeId: NodeId, temporaryChannelId: Uint8Array, turn: Turn): string | undefined {
+  #refusal(nodeId: NodeId, temporaryChannelId: Uint8Array, turn: Turn): PeerText | undefined {
     // Reject the all-zero id, because an `error` with that id would refer to all channels (BOLT 1).
-    if (equals(temporaryChannelId, ALL_CHANNELS)) return 'expected a temporary_channel_id other than zero';
+    if (equals(temporaryChannelId, ALL_CHANNELS)) return peerText`expected a temporary_channel_id other than zero`;
     const theirs = this.#options.channels.ofPeer(nodeId);
     const { perPeer, total } = this.#options.maxUnfunded ?? MAX_UNFUNDED;
-    if (!hasRoom(theirs, perPeer, turn)) return `at most ${perPeer} channels may be pending at once`;
+    if (!hasRoom(theirs, perPeer, turn)) return peerText`at most ${perPeer} channels may be pending at once`;
     if (theirs.some(({ data }) => data.shortChannelId !== undefined)) return undefined;
     const all = this.#options.channels.where(isUnfunded);
-    return hasRoom(all, total, turn) ? undefined : 'too many pending channels: try again later';
+    return hasRoom(all, total, turn) ? undefined : peerText`too many pending channels: try again later`;
   }
 }
 

@@ -10,6 +10,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import { peerText } from '../../../../protocols/wire/peer-text.ts';
 import type { UtxoChoice } from '../../../bitcoin/wallet/types.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../../common/runtime/clock.ts';
@@ -91,7 +92,7 @@ export interface ChannelOpenerOptions {
  * When one channel of a batch fails to open, we send this reason to the other peers in the batch. The text deliberately
  * does not reveal which peer failed.
  */
-export const BATCH_ABORTED = 'another channel in the same funding batch could not be opened';
+export const BATCH_ABORTED = peerText`another channel in the same funding batch could not be opened`;
 
 /** The callbacks and options of the caller that requested an open. */
 export interface OpenCaller {
@@ -366,7 +367,7 @@ export class ChannelOpener {
           dispatcher.submit({
             to: 'channel',
             channelIndex,
-            event: { type: 'fundingUnavailable', reason: BATCH_ABORTED },
+            event: { type: 'fundingUnavailable', reason: BATCH_ABORTED, peerText: BATCH_ABORTED },
           });
         return;
       case 'unexpected':

@@ -9,11 +9,10 @@ import { USUAL_FEERATE_PER_KW } from '../../../../machines/channel/updates/fee-e
 import type { Fault } from '../../../../machines/interactive/rules.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
-import { reasonForPeer } from '../../../bitcoin/wallet/coin-control.ts';
-import { WalletError, type UtxoChoice, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import type { UtxoChoice, Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../../common/amounts.ts';
-import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { estimateFor } from '../../fees/feerates.ts';
@@ -92,10 +91,10 @@ export class Contributions {
   }
 
   /**
-   * Reserves UTXOs and returns our contribution. On failure, rejects with a `RunnelError` whose message may be sent to
-   * the peer.
+   * Reserves UTXOs and returns our contribution, or the reason to decline the peer's RBF attempt. If the wallet cannot
+   * contribute, rejects with a `RunnelError` for the owner.
    */
-  async partOf(channel: LiveChannel, check: SpliceCheck, view: ChainView): Promise<OwnPart> {
+  async partOf(channel: LiveChannel, check: SpliceCheck, view: ChainView): Promise<OwnPart | PeerText> {
     const { wallet, chain, peerLog } = this.#options;
     const { data } = channel;
     const last = attemptsOf(data).at(-1);
@@ -104,7 +103,7 @@ export class Contributions {
     const fault = termsFault(check, view) ?? (await this.#feerateFault(check, view));
     if (last !== undefined) {
       if (fault !== undefined || !reservesUtxos(channel))
-        throw refused(fault ?? 'the funding transaction can no longer confirm');
+        return fault ?? peerText`the funding transaction can no longer confirm`;
       return withParents(this.#repriced(channel, last.contribution, check), wallet, chain);
     }
     // If we cannot contribute, accept the channel without adding funds. This follows the recommendation in
@@ -121,7 +120,7 @@ export class Contributions {
     const estimate = (await estimateFor(this.#options.chain, FEERATE_TARGET_BLOCKS)) ?? 0;
     const most = Math.max(MAX_FEERATE_FACTOR * Math.max(estimate, floorFeeratePerKw), USUAL_FEERATE_PER_KW);
     return feeratePerKw > most
-      ? `expected a feerate of at most ${perVbyte(most)}, got ${minPerVbyte(feeratePerKw)}`
+      ? peerText`expected a feerate of at most ${most} sat/kw, got ${feeratePerKw}`
       : undefined;
   }
 
@@ -218,7 +217,7 @@ export class Contributions {
       return await withParents(contribution, wallet, chain);
     } catch (error) {
       if (isLive()) wallet.release(spliceReference(channel.index));
-      throw error instanceof WalletError && error.code === 'utxo_unavailable' ? refused(reasonForPeer(error)) : error;
+      throw error;
     }
   }
 }

@@ -12,6 +12,7 @@ import {
 import { wantsAnnouncement } from '../../../../machines/channel/opening/steps.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 
 type Terms = Pick<ChannelData, 'features' | 'channelType' | 'isZeroConf'>;
 type OpenChannel = MessageOf<'open_channel'>;
@@ -43,20 +44,17 @@ export function offeredTerms(
 export function typeRefusal(
   message: OpenChannel,
   isTrusted: boolean,
-  zeroFeeRefusal: () => string | undefined,
-): string | undefined {
+  zeroFeeRefusal: () => PeerText | undefined,
+): PeerText | undefined {
   const { channelType = new Uint8Array(), nextLocalNonce } = message;
   // Early taproot channels used different feature bits, so also recognize a taproot channel by the nonce in the
   // message.
   if (nextLocalNonce !== undefined || hasFeature(channelType, 'option_simple_taproot'))
-    return 'the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors';
+    return peerText`the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors`;
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
-    return (
-      'the accepter allows zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
-      'ask its owner to add your node id, or open an ordinary channel'
-    );
+    return peerText`the accepter allows zero-conf channels only from the peers in its setting channel.zero_conf_peers: ask its owner to add your node id, or open an ordinary channel`;
   if (hasVariation(message, 'option_scid_alias') && wantsAnnouncement(message))
-    return 'expected a channel_type without option_scid_alias for a channel that is to be announced';
+    return peerText`expected a channel_type without option_scid_alias for a channel that is to be announced`;
   return formatOf(message) === 'zero_fee' ? zeroFeeRefusal() : undefined;
 }
 

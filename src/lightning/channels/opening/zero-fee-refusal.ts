@@ -4,6 +4,7 @@
  * on the peer's cooperation to close the channel.
  */
 import type { NodeId } from '../../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import { relaysZeroFee, type RelayOptions } from '../../chain/zero-fee-relay.ts';
 import type { LightningOptions } from '../../options.ts';
 import type { PeerLog } from '../../peers/peer-log.ts';
@@ -42,12 +43,12 @@ const REFUSALS = {
  * If the peer may not open a zero-fee channel now, logs the reason and returns the text for our `error` message.
  * Otherwise returns undefined.
  */
-export function zeroFeeRefusal(settings: Settings, parts: Parts, nodeId: NodeId): string | undefined {
+export function zeroFeeRefusal(settings: Settings, parts: Parts, nodeId: NodeId): PeerText | undefined {
   const cause = causeOf(settings, parts, nodeId);
   if (cause === undefined) return undefined;
   const { peer, owner } = REFUSALS[cause];
   parts.peerLog(nodeId)?.warn({ peer: nodeId }, `refused a zero-fee channel: ${owner}`);
-  return `${peer}: open a channel with option_anchors`;
+  return peerText`${peer}: open a channel with option_anchors`;
 }
 
 function causeOf(settings: Settings, parts: Parts, nodeId: NodeId): keyof typeof REFUSALS | undefined {

@@ -1,6 +1,6 @@
 import { matchesState } from 'xstate';
 import type { Funding } from '../../../../machines/channel/data.ts';
-import type { ExternalChannelEvent } from '../../../../machines/channel/events.ts';
+import type { ExternalChannelEvent, Refusal } from '../../../../machines/channel/events.ts';
 import {
   attemptName,
   attemptsOf,
@@ -19,9 +19,9 @@ import { isSameOutpoint } from '../../../../machines/interactive/construction.ts
 import type { Fault } from '../../../../machines/interactive/rules.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { WalletError } from '../../../bitcoin/wallet/errors.ts';
-import { ungrouped } from '../../../common/amounts.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { estimateFor } from '../../fees/feerates.ts';
@@ -29,7 +29,12 @@ import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import type { Contributions } from '../opening/contributions.ts';
-import { refused, SpliceError } from './own-utxos.ts';
+import { SpliceError } from './own-utxos.ts';
+
+type Approval = Extract<ExternalChannelEvent, { type: 'spliceApproved' }>;
+
+/** The full reason names the owner's limits on risk. */
+const OVER_RISK = peerText`this node has too much money at risk for a splice: try again when the HTLCs are resolved`;
 
 export interface SpliceCheckerOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
@@ -71,10 +76,10 @@ export class SpliceChecker {
   async #answer(channel: LiveChannel, construction: SpliceConstruction, check: SpliceCheck): Promise<void> {
     const { channels, dispatcher, risk, logger } = this.#options;
     const { index: channelIndex } = channel;
-    const outcome = await this.#approve(channel, check).catch((error: unknown) => {
-      if (error instanceof SpliceError || error instanceof WalletError) return error.message;
+    const outcome = await this.#approve(channel, check).catch((error: unknown): Refusal | PeerText => {
+      if (error instanceof SpliceError || error instanceof WalletError) return { reason: error.message };
       logger.debug({ err: error }, "could not check the peer's splice with the chain backend");
-      return `this node cannot reach its Bitcoin backend to check the ${attemptName(channel.data)}: try again later`;
+      return peerText`this node cannot reach its Bitcoin backend to check the ${attemptName(channel.data)}: try again later`;
     });
     await dispatcher.inTurn((turn) => {
       const present = channels.get(channelIndex);
@@ -82,36 +87,37 @@ export class SpliceChecker {
       const isTerms = check.coin === undefined;
       const isOpening = isDualFundingPending(present.data);
       const exposure = isTerms && !isOpening ? risk.spliceFault(present) : undefined;
-      const result = typeof outcome === 'string' ? outcome : (exposure ?? outcome);
+      const result =
+        typeof outcome === 'string'
+          ? { reason: outcome, peerText: outcome }
+          : 'type' in outcome && exposure !== undefined
+            ? { reason: exposure, peerText: OVER_RISK }
+            : outcome;
       // If a dual-funded open has not yet reached interactive transaction construction, the peer expects `error` rather
       // than `tx_abort`. The `fundingUnavailable` event makes the channel send `error`.
       const type = isTerms && isOpening && attemptsOf(present.data).length === 0 ? 'fundingUnavailable' : 'abortSplice';
-      turn.dispatch({
-        to: 'channel',
-        channelIndex,
-        // The abort reason is sent to the peer, so remove the non-ASCII thousands separators from any amounts in it.
-        event: typeof result === 'string' ? { type, reason: ungrouped(result) } : result,
-      });
+      turn.dispatch({ to: 'channel', channelIndex, event: 'type' in result ? result : { type, ...result } });
     });
   }
 
-  /** Returns the approval event. Rejects with `SpliceError` or `WalletError` if a check fails. */
-  async #approve(channel: LiveChannel, check: SpliceCheck): Promise<ExternalChannelEvent> {
+  /** Returns the approval event, or the rule that the peer has broken. Rejects if our own wallet or backend fails. */
+  async #approve(channel: LiveChannel, check: SpliceCheck): Promise<Approval | PeerText> {
     const approval = { type: 'spliceApproved', ...check } as const;
     const { coin } = check;
     const isOpening = isDualFundingPending(channel.data);
-    if (isOpening && coin === undefined)
-      return { ...approval, part: await this.#options.ownParts.partOf(channel, check, await this.#chainView()) };
+    if (isOpening && coin === undefined) {
+      const part = await this.#options.ownParts.partOf(channel, check, await this.#chainView());
+      return typeof part === 'string' ? part : { ...approval, part };
+    }
     const fault =
       (isOpening ? this.#mergerFault(channel, coin) : this.#peerFault(channel)) ??
       (coin === undefined ? termsFault(check, await this.#chainView()) : await this.#peerInputFault(channel, coin));
-    if (fault !== undefined) throw refused(fault);
-    return approval;
+    return fault ?? approval;
   }
 
   #peerFault({ nodeId }: LiveChannel): Fault {
     if (this.#options.splicePeers?.includes(nodeId) !== false) return undefined;
-    return 'this node accepts splices only from the peers in its setting channel.splice_peers: ask its owner to add you';
+    return peerText`this node accepts splices only from the peers in its setting channel.splice_peers: ask its owner to add you`;
   }
 
   /**
@@ -130,7 +136,7 @@ export class SpliceChecker {
       .flatMap(({ data }) => (isDualFundingPending(data) ? [data.spliceRequest, ...attemptsOf(data)] : []))
       .some((part) => part?.contribution.inputs.some((each) => isSameOutpoint(each, coin)));
     return isOurs
-      ? 'expected no UTXO of this node among your inputs: make one transaction for each channel'
+      ? peerText`expected no UTXO of this node among your inputs: make one transaction for each channel`
       : undefined;
   }
 
@@ -154,6 +160,6 @@ export class SpliceChecker {
     // chain backend then reports the UTXO as spent, but we still accept the input.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
     if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
-    return peerInputFault(`${txid}:${outputIndex}`, output);
+    return peerInputFault(coin, output);
   }
 }

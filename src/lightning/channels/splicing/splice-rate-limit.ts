@@ -1,6 +1,7 @@
 import { matchesState } from 'xstate';
 import { attemptName, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import type { Message } from '../../../../protocols/wire/messages.ts';
+import { peerText, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
 import type { LiveChannel } from '../live-channel.ts';
@@ -57,7 +58,7 @@ export class SpliceRateLimit {
     channel: Pick<LiveChannel, 'index' | 'nodeId' | 'value' | 'data'>,
     { type }: Message,
     size: number,
-  ): string | undefined {
+  ): PeerText | undefined {
     if (!COUNTED.has(type)) return undefined;
     const { index, nodeId, value, data } = channel;
     const factor = isDualFundingPending(data) && !data.isOpener ? OPENING_FACTOR : 1;
@@ -66,6 +67,6 @@ export class SpliceRateLimit {
     if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, MIN_BYTES))) return undefined;
     if (type === 'tx_abort' && ABORTABLE.some((state) => matchesState(state, value.funding ?? 'single')))
       return undefined;
-    return `expected at most ${BYTES_A_DAY / factor} bytes a day for the ${attemptName(data)}s of a channel: try again in some hours`;
+    return peerText`expected at most ${BYTES_A_DAY / factor} bytes a day for the ${attemptName(data)}s of a channel: try again in some hours`;
   }
 }

@@ -1,8 +1,7 @@
-import { fromString } from 'uint8arrays';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { encodeMessage, type StreamMessage } from '../../../../protocols/wire/messages.ts';
-import { ungrouped } from '../../../common/amounts.ts';
+import { printable, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
 
 /** Sends stream channel messages to peers, over any transport. */
@@ -21,18 +20,10 @@ export class PeerLink {
     this.#peers.send(nodeId, [encodeMessage(message)]);
   }
 
-  refuse(nodeId: NodeId, outpoint: Outpoint, reason: string): void {
-    const data = fromString(
-      ungrouped(reason)
-        .replace(/[^\x20-\x7e]/g, '?')
-        .slice(0, MAX_REASON_CHARACTERS),
-      'ascii',
-    );
-    this.send(nodeId, { type: 'stream_refused', outpoint, data });
+  refuse(nodeId: NodeId, outpoint: Outpoint, reason: PeerText): void {
+    this.send(nodeId, { type: 'stream_refused', outpoint, data: printable(reason) });
   }
 }
-
-const MAX_REASON_CHARACTERS = 500;
 
 /**
  * The all-zero outpoint. A `stream_refused` message uses this placeholder when it rejects `ask_stream_terms`, since no

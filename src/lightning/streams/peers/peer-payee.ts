@@ -3,6 +3,7 @@ import type { Voucher } from '../../../../machines/stream/terms.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
+import { peerText } from '../../../../protocols/wire/peer-text.ts';
 import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
 import type { StreamSigner } from '../../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
@@ -10,7 +11,7 @@ import type { Clock, RandomBytes } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
 import type { PeerLog } from '../../peers/peer-log.ts';
-import { StreamError } from '../errors.ts';
+import { StreamRefusal } from '../errors.ts';
 import { askedToClose, raised } from '../payee-steps.ts';
 import type { StreamAccepter } from '../stream-accepter.ts';
 import type { PayeeStream } from '../stream.ts';
@@ -77,7 +78,7 @@ export class PeerPayee {
     const { streams, accepter, signer, link, randomBytes } = this.#options;
     if (!this.#questions.take(nodeId)) return link.refuse(nodeId, NO_CHANNEL, TOO_MANY_REQUESTS);
     const { refusal } = accepter;
-    if (refusal !== undefined) return link.refuse(nodeId, NO_CHANNEL, refusal.message);
+    if (refusal !== undefined) return link.refuse(nodeId, NO_CHANNEL, refusal.peerText);
     const { minCapacitySat: minCapacitySatoshis, leastBlocks, mostBlocks } = streams.steps.margins;
     const payeeSalt = randomBytes(SALT_BYTES);
     const payeeKey = derivePublicKey(signer.payeePoint, payeeSalt);
@@ -105,7 +106,7 @@ export class PeerPayee {
     if (this.#offered.has(channel)) return;
     if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_REQUESTS);
     if (this.#channelsOf(nodeId) >= MAX_CHANNELS_OF_PEER)
-      return link.refuse(nodeId, outpoint, `expected at most ${MAX_CHANNELS_OF_PEER} channels of one peer`);
+      return link.refuse(nodeId, outpoint, peerText`expected at most ${MAX_CHANNELS_OF_PEER} channels of one peer`);
     this.#offered.set(channel, nodeId);
     try {
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
@@ -116,7 +117,7 @@ export class PeerPayee {
     } catch (error) {
       if (!(error instanceof RunnelError)) throw error;
       peerLog(nodeId)?.info({ peer: nodeId, channel, code: error.code }, 'a stream channel was refused');
-      const reason = error instanceof StreamError ? error.message : 'it cannot be checked now';
+      const reason = error instanceof StreamRefusal ? error.peerText : peerText`it cannot be checked now`;
       link.refuse(nodeId, outpoint, reason);
     } finally {
       this.#offered.delete(channel);
@@ -128,7 +129,7 @@ export class PeerPayee {
     const { outpoint, totalMsat, signature } = message;
     const channel = outpointKey(outpoint);
     if (streams.payeeOf(channel)?.shop !== nodeId)
-      return link.refuse(nodeId, outpoint, 'no open stream channel of this payer has this outpoint');
+      return link.refuse(nodeId, outpoint, peerText`no open stream channel of this payer has this outpoint`);
     const inbox = this.#inboxes.get(channel) ?? new PaymentInbox((batch) => this.#take(channel, nodeId, batch));
     this.#inboxes.set(channel, inbox);
     const text = message.type === 'stream_payment' ? message.text : undefined;
@@ -173,7 +174,11 @@ export class PeerPayee {
     const isPayment = pays(before);
     if (!isPayment && !close) return this.sendTotal(before);
     if (isPayment && !isSigned(before.terms, voucher))
-      return link.refuse(nodeId, before.terms.outpoint, `the signature is not that of a total of ${totalMsat} msat`);
+      return link.refuse(
+        nodeId,
+        before.terms.outpoint,
+        peerText`the signature is not that of a total of ${totalMsat} msat`,
+      );
     try {
       const { after, raisedFromMsat } = await dispatcher.inTurn(() => {
         // Read the channel again. While we waited for this turn, a new block or the node's owner may have triggered a
@@ -224,7 +229,7 @@ export class PeerPayee {
   }
 }
 
-const TOO_MANY_REQUESTS = 'too many requests: try again in a minute';
+const TOO_MANY_REQUESTS = peerText`too many requests: try again in a minute`;
 
 /** A payment or close request received from the payer. */
 export interface Arrived extends Voucher {

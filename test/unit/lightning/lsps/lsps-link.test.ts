@@ -2,6 +2,7 @@ import { fromString, toString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { LspsRefusal } from '../../../../protocols/lsps/errors.ts';
 import { openingFeeMsat } from '../../../../protocols/lsps/lsps2.ts';
+import { peerText } from '../../../../protocols/wire/peer-text.ts';
 import { LspsLink, type LspsHandlers } from '../../../../src/lightning/lsps/lsps-link.ts';
 
 function linkWith(handlers?: Partial<LspsHandlers>) {
@@ -72,7 +73,8 @@ describe('a provider', () => {
 
   it('passes on a refusal, and hides any other error', async () => {
     const { hear } = linkWith({
-      'lsps1.get_info': () => Promise.reject(new LspsRefusal(1, 'Client rejected', { message: 'sold out' })),
+      'lsps1.get_info': () =>
+        Promise.reject(new LspsRefusal(1, peerText`Client rejected`, { message: peerText`sold out` })),
       'lsps2.get_info': () => Promise.reject(new Error('a secret')),
     });
     expect(await hear({ id: 1, method: 'lsps1.get_info' })).toMatchObject({

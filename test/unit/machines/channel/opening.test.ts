@@ -27,7 +27,7 @@ describe('an opening that ends before the funding', () => {
     expect(pair.alice.told('broadcastFunding')).toEqual([]);
   });
 
-  it('tells the peer when the wallet cannot fund it', () => {
+  it('tells the peer that it cannot go on, and only the owner why', () => {
     const pair = new ChannelPair();
     for (const step of steps.slice(0, 3)) step(pair);
     pair.alice.send({ type: 'fundingUnavailable', reason: 'not enough coins' });
@@ -35,7 +35,8 @@ describe('an opening that ends before the funding', () => {
     expect(pair.alice.state('lifecycle')).toBe('abandoned');
     expect(pair.bob.state('lifecycle')).toBe('abandoned');
     expect(pair.bob.told('channelAbandoned').map(({ failure }) => failure)).toMatchObject([
-      { code: 'peer_error', reason: 'not enough coins' },
+      { code: 'peer_error', reason: 'this node cannot go on with the opening' },
     ]);
+    expect(pair.alice.told('channelAbandoned')).toMatchObject([{ failure: { reason: 'not enough coins' } }]);
   });
 });

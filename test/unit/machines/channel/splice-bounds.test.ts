@@ -178,13 +178,9 @@ describe("the peer's part of a splice", () => {
       { confirmations: 99, isCoinbase: true },
       { confirmations: 100, isCoinbase: true },
     ];
-    expect(outputs.map((output) => peerInputFault('it', output) === undefined)).toEqual([
-      false,
-      false,
-      true,
-      false,
-      true,
-    ]);
+    expect(
+      outputs.map((output) => peerInputFault({ txid: new Uint8Array(32), outputIndex: 0 }, output) === undefined),
+    ).toEqual([false, false, true, false, true]);
   });
 });
 

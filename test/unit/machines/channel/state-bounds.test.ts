@@ -14,7 +14,7 @@ import {
   switchToFoundFunding,
 } from '../../../../machines/channel/dual-funding/lost-attempts.ts';
 import { switchToOtherOpening } from '../../../../machines/channel/dual-funding/other-openings.ts';
-import { failureOf, isForgotten, printable } from '../../../../machines/channel/failures.ts';
+import { failureOf, isForgotten } from '../../../../machines/channel/failures.ts';
 import { brokenInvariant } from '../../../../machines/channel/invariants.ts';
 import { awaitsCommitment, dependsOnPeer, hasLostRace, isOwnRevoked } from '../../../../machines/channel/lifecycle.ts';
 import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
@@ -43,6 +43,7 @@ import {
 } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { fundingScript } from '../../../../machines/commitment/scripts.ts';
 import { forwardViolation } from '../../../../machines/forwarding/invariants.ts';
+import { printable, type PeerText } from '../../../../protocols/wire/peer-text.ts';
 /** The functions here read only a few fields of a channel, so each row has no others. */
 import { ChannelPair, preimageOf } from '../../../harness/channel/pair.ts';
 import { ELSEWHERE, splicingPair } from '../../../harness/channel/splices.ts';
@@ -334,7 +335,7 @@ describe('the close of a channel', () => {
   });
 
   it('explains itself to the peer in at most 1,000 bytes of ASCII', () => {
-    expect(Buffer.from(printable('é'.repeat(1_001))).toString()).toBe('?'.repeat(1_000));
+    expect(Buffer.from(printable('é'.repeat(1_001) as PeerText)).toString()).toBe('?'.repeat(1_000));
   });
 });
 

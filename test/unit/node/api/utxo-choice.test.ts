@@ -96,7 +96,9 @@ describe.each(PROTOCOLS)('a %s opening', (name, terms) => {
     await mesh.until('the opening has begun', () => [...alice.node.channels.all()].length > 0);
     await api.freezeutxo({ utxos: [utxos[1]] });
     const error = (await mesh.outcome(opening).catch((failure: unknown) => failure)) as Error & { hint: string };
-    expect(error.message).toContain('a UTXO of the funding transaction is no longer available');
+    expect(error.message).toContain(`${utxos[1]} is frozen`);
+    await mesh.runFor(1_000);
+    expect(mesh.story()).toMatch(/the peer sent an error .*"this node cannot go on with the opening"/);
     expect(error.hint).toContain(`${utxos[1]} is frozen`);
   });
 });

@@ -111,7 +111,7 @@ describe('the coins of an opening', () => {
   it('leave the fee reserve, the new channel counted, and say so otherwise', () => {
     const { funding, events } = setUp(() => 10_000n);
     funding.fund(new Map([[3, { ...request, amountSat: 995_000n }]]));
-    expect(events).toEqual([[3, { type: 'fundingUnavailable', reason: expect.stringContaining('keeps 10000 sat') }]]);
+    expect(events).toEqual([[3, { type: 'fundingUnavailable', reason: expect.stringMatching(/keeps 10\s000 sat/) }]]);
     funding.fund(new Map([[4, { ...request, amountSat: 980_000n }]]));
     expect(events[1]).toMatchObject([4, { type: 'fundingReady' }]);
   });

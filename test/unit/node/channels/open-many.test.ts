@@ -168,7 +168,7 @@ describe('channels that are opened together', () => {
     await party.mesh.outcome(open(party));
     const error = await party.mesh.outcome(open(party).catch((reason: unknown) => reason));
     expect(error).toMatchObject({
-      message: expect.stringMatching(/^none of the 3 channels was opened: the wallet can spend \d+ sat[^;]*$/),
+      message: expect.stringMatching(/^none of the 3 channels was opened: the wallet can spend [\d\s]+ sat[^;]*$/),
     });
   });
 

@@ -359,7 +359,7 @@ describe("our contribution to a peer's dual funding", () => {
     const add = async ({ feeratePerKw = 4_000, ...data }: Fake = {}) => {
       list.push(opening(++count, data));
       const view = fake({ blockHeight: 500, floorFeeratePerKw: 253 });
-      return (await contributions.partOf(list.at(-1), { feeratePerKw, locktime: 0 }, view)).contribution.amountSat;
+      return fake(await contributions.partOf(list.at(-1), { feeratePerKw, locktime: 0 }, view)).contribution.amountSat;
     };
     return { add, list, clock, release };
   }

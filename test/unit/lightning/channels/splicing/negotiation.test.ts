@@ -188,7 +188,7 @@ describe("the check of a peer's splice or dual funding", () => {
       channels: fakeChannels([isReplaced ? channelOf() : channel, ...others]),
       dispatcher: { inTurn: async (work: Fake) => work(turn) },
       risk: { spliceFault: () => undefined },
-      ownParts: { partOf: async () => 'our part' },
+      ownParts: { partOf: async () => ({ name: 'our part' }) },
       logger: fakeLogger(),
       chain: {
         tip: async () => ({ height: 500 }),
@@ -203,7 +203,10 @@ describe("the check of a peer's splice or dual funding", () => {
     checker.changed(channel);
     checker.changed(channel);
     await settled();
-    return turn.events.map(({ event }: Fake) => `${event.type} ${event.reason ?? event.part ?? ''}`).join('; ');
+    const told = ({ reason, peerText }: Fake) => (peerText === reason ? '' : `, told as ${peerText}`);
+    return turn.events
+      .map(({ event }: Fake) => `${event.type} ${event.reason ?? event.part?.name ?? ''}${told(event)}`)
+      .join('; ');
   }
 
   const input = { construction: { coin } };
@@ -226,8 +229,8 @@ describe("the check of a peer's splice or dual funding", () => {
     [/^spliceApproved $/, { splicePeers: ['peer'] }],
     [/^abortSplice .*channel.splice_peers/, { splicePeers: [] }],
     [/^abortSplice .*at least 1001/, { chain: { feeratePerKw: async () => 4_004 } }],
-    [/^abortSplice too much risk$/, risky],
-    [/^abortSplice at most 5000 sat$/, { risk: { spliceFault: () => 'at most 5\u202f000 sat' } }],
+    [/^abortSplice too much risk, told as this node/, risky],
+    [/^abortSplice at most 5000 sat, told as \D+ at risk \D+$/, { risk: { spliceFault: () => 'at most 5000 sat' } }],
     [/^spliceApproved $/, { ...input, ...risky }],
     [/^abortSplice .*unknown or spent/, { ...input, chain: spentBy(8), data: { splices: [attempt()] } }],
     [/^spliceApproved $/, { ...input, chain: spentBy(7), data: { splices: [attempt()] } }],

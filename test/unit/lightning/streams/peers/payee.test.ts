@@ -1,9 +1,10 @@
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it, vi } from 'vitest';
 import { RunnelError } from '../../../../../protocols/errors.ts';
+import { peerText } from '../../../../../protocols/wire/peer-text.ts';
 import { STREAM_STATUS } from '../../../../../protocols/wire/streams.ts';
 import { settled } from '../../../../../src/devnet/testing/virtual-clock.ts';
-import { StreamError } from '../../../../../src/lightning/streams/errors.ts';
+import { StreamRefusal } from '../../../../../src/lightning/streams/errors.ts';
 import { PeerPayee } from '../../../../../src/lightning/streams/peers/peer-payee.ts';
 import {
   forgedVoucher,
@@ -64,9 +65,9 @@ it('tells its terms, or why it has none', async () => {
   expect(sent).toMatchObject([
     { payeeKey: TERMS.payeeKey, payeeSalt: SALT, minCapacitySatoshis: 20_000n, leastBlocks: 432, mostBlocks: 2_100 },
   ]);
-  const light = paid({ refusal: new Error('é'.repeat(501)) });
+  const light = paid({ refusal: new StreamRefusal('stream_terms', 'é'.repeat(1_001)) });
   light.payee.sendTerms(PEER);
-  expect(await light.answers()).toEqual(['?'.repeat(500)]);
+  expect(await light.answers()).toEqual(['?'.repeat(1_000)]);
 });
 
 it('answers 40 questions of a peer at once, offers and late totals among them', async () => {
@@ -112,7 +113,7 @@ it('takes 20 channels of one peer, with those that it is checking', async () => 
 it("tells a peer what is wrong with its channel, and nothing of the node's own faults", async () => {
   const { offer, answers, accepter } = paid({ rows: [] });
   for (const error of [
-    new StreamError('stream_terms', 'too small'),
+    new StreamRefusal('stream_terms', peerText`too small`),
     new RunnelError('chain_down', 'private'),
     new Error('bug'),
   ])
