@@ -7,11 +7,12 @@ import { safeDecode } from './compiled.ts';
 import type { CoreContract, Input, Output } from './contract.ts';
 import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
 import type { NodeEvents } from './events.ts';
+import { errorWithoutFunds, outputWithoutFunds } from './hidden-funds.ts';
 import type { Answers, Methods } from './method.ts';
 import { outputJson } from './output-json.ts';
 import { PAY_GRACE_MS, PaymentWaiters, type Underway } from './payment-waiters.ts';
 import { withShortfall } from './refund-shortfall.ts';
-import { requireRight } from './rights.ts';
+import { isAllowed, requireRight } from './rights.ts';
 import type { Token } from './tokens/token.ts';
 
 const PAY_TIMEOUT_SECONDS = 60;
@@ -49,7 +50,12 @@ export class Answerer<Table extends Methods> {
   }
 
   /** Like `answer`, but resolves with the output as the node gives it, whose amounts are bigint. */
-  async run({ name, json, problems = [], caller, hangup }: MethodCall<keyof Table & string>): Promise<unknown> {
+  run(call: MethodCall<keyof Table & string>): Promise<unknown> {
+    if (isAllowed(call.caller, ['read'])) return this.#run(call);
+    return this.#run(call).then(outputWithoutFunds, (error: unknown) => Promise.reject(errorWithoutFunds(error)));
+  }
+
+  async #run({ name, json, problems = [], caller, hangup }: MethodCall<keyof Table & string>): Promise<unknown> {
     const spec = this.#contract[name] as Methods[string];
     requireRight(caller, spec.needs, name);
     const { data: input, error } = safeDecode(spec.input, json);

@@ -8,6 +8,7 @@ import { WebSocketServer } from 'ws';
 import { Answerer } from '../../api/answerer.ts';
 import { ApiError } from '../../api/errors.ts';
 import { endsLeadership, eventSchemas, type EventType, type NodeEvent, type NodeEvents } from '../../api/events.ts';
+import { eventWithoutFunds } from '../../api/hidden-funds.ts';
 import { gatherInput } from '../../api/http-input.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { describeApi } from '../../api/openapi.ts';
@@ -227,10 +228,11 @@ class EventStream implements Stream {
       mayStay: ({ caller }) => caller === undefined || limited.isValid(caller),
     });
     this.#unsubscribe = events.subscribe((event) => {
-      this.#clients.send(
-        () => this.#encode(event),
-        (interest) => isHeard(event, interest),
-      );
+      for (const mayRead of [true, false])
+        this.#clients.send(
+          () => this.#encode(mayRead ? event : eventWithoutFunds(event)),
+          (interest) => isAllowed(interest.caller, ['read']) === mayRead && isHeard(event, interest),
+        );
       // A stream that only fell silent would leave its client waiting while another daemon has the events.
       if (endsLeadership(event)) this.#clients.disconnect(SERVICE_RESTART, 'this daemon no longer leads');
     });

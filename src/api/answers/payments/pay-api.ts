@@ -17,7 +17,10 @@ import type { Input, NodeApi, Output } from '../../contract.ts';
 import { DEFAULT_PROOF_PARTS, PROOF_PARTS } from '../../contract/payer-proof.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
+import { textOfCode } from '../../hidden-funds.ts';
 import { PAY_GRACE_MS, PaymentWaiters } from '../../payment-waiters.ts';
+import { isAllowed } from '../../rights.ts';
+import type { Token } from '../../tokens/token.ts';
 import { aliasOf } from '../channels/shown-channel.ts';
 import { findHash } from '../refs/find-hash.ts';
 import { keyOf } from './payment-keys.ts';
@@ -40,7 +43,7 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' |
       const earlier = key && payments.paymentOfKey(key);
       if (earlier !== undefined) return begunView(node, earlier);
       try {
-        const payment = await payRequest(node, { key, ...request }, caller?.id, hangup);
+        const payment = await payRequest(node, { key, ...request }, caller, hangup);
         const meanwhile = payment.status === 'failed' ? key && payments.paymentOfKey(key) : undefined;
         return meanwhile === undefined ? payment : begunView(node, meanwhile);
       } catch (error) {
@@ -54,7 +57,7 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' |
       const choices = defined(withSteering(node, input));
       const search = new WaySearch(node, invoice, { hangup, isShown: true, amountMsat, quantity, payerNote });
       if (earlierPayment(node, search, caller?.id) !== undefined) throw paidBefore(false);
-      const found = await search.run((candidate) => estimate(node, candidate, choices));
+      const found = await search.run((candidate) => estimate(node, candidate, choices, caller));
       return { ...found, ...(search.ways.hasMore && { hasOtherWays: true }) };
     },
     // This stores nothing: the payer's key follows from the seed and the invoice.
@@ -112,7 +115,8 @@ function earlierPayment({ payments }: ApiNode, search: WaySearch, tokenId?: numb
 }
 
 /** Pays a request. If it may have several ways, this waits for the end of each payment before it begins the next. */
-async function payRequest(node: ApiNode, input: PayInput, tokenId: number | undefined, hangup = new Hangup()) {
+async function payRequest(node: ApiNode, input: PayInput, caller: Token | undefined, hangup = new Hangup()) {
+  const tokenId = caller?.id;
   const { payments, options } = node;
   const { quantity, payerNote, invoice: text, routeHints, records, ...terms } = withSteering(node, input);
   const request = { customRecords: records?.map(readRecord), ...payerHintsOf(routeHints), ...terms };
@@ -145,7 +149,8 @@ async function payRequest(node: ApiNode, input: PayInput, tokenId: number | unde
       });
       if (payment.status !== 'failed') return payment;
       failed = payment;
-      throw new ApiError('refused', 'payment_failed', payment.failure?.message ?? 'the payment failed');
+      const { code = 'payment_failed', message = 'the payment failed' } = payment.failure ?? {};
+      throw new ApiError('refused', 'payment_failed', isAllowed(caller, ['read']) ? message : textOfCode(code));
     });
   } catch (error) {
     if (failed?.failure === undefined || !search.ways.isExhausted) throw error;
@@ -160,6 +165,7 @@ async function estimate(
   node: ApiNode,
   { invoice, amountMsat: givenMsat, isNew }: Candidate,
   choices: Omit<PayRequest, 'invoice'>,
+  caller: Token | undefined,
 ) {
   const { inTurnApi } = node.payments;
   const paymentHash = paymentHashOf(invoice);
@@ -170,6 +176,7 @@ async function estimate(
     return node.payments.plan(defined({ invoice, amountMsat: givenMsat, ...choices }));
   });
   const result = node.router.findParts(search.request, search.maxParts);
+  if (!result.found && !isAllowed(caller, ['read'])) throw new ApiError('refused', 'no_route', textOfCode('no_route'));
   if (!result.found) throw noRouteError(node, search.request, search.maxParts, result);
   return {
     invoice,
