@@ -28,7 +28,7 @@ import { BackupWriter, channelIdIn, type BackupFile, type KnownInBackup } from '
 import { firstHeightOfSeed } from './birthday.ts';
 import { BackupError } from './errors.ts';
 import { numChannelsIn } from './peer-backup-codec.ts';
-import { isAmong, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
+import { isAmong, knownAs, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
 
 /** Specifies what to restore at startup. */
 export interface Recovery {
@@ -363,8 +363,10 @@ export class Backups {
     this.#ended ??= channels
       .known()
       .filter(({ channelIndex }) => channels.get(channelIndex) === undefined)
-      .map(({ channelIndex, funding }) => ({ channelIndex, funding }));
-    const live = [...channels.all()].filter(({ lifecycle }) => lifecycle !== 'opening').map(({ data }) => data);
+      .map(knownAs);
+    const live = [...channels.all()]
+      .filter(({ lifecycle }) => lifecycle !== 'opening')
+      .map(({ data }) => knownAs(data));
     // A damaged row must not look like a lost database. Its index is enough to recognize it.
     const others = [...channels.endedIndexes(), ...streamStore.damaged()].map((channelIndex) => ({
       channelIndex,

@@ -4,6 +4,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelSigner } from '../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import { memoized } from '../../common/memoized.ts';
+import { isFundingVerified } from '../channels/twins.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';
 import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
@@ -38,6 +39,12 @@ export interface RestorePlan {
 
 /** The channels in the node's database, both open and closed. */
 export type KnownChannels = readonly Pick<ChannelData, 'channelIndex' | 'funding'>[];
+
+/** An outpoint that a peer has merely named must not keep the real channel with that outpoint from being restored. */
+export const knownAs = (data: ChannelData): KnownChannels[number] => ({
+  channelIndex: data.channelIndex,
+  funding: isFundingVerified(data) ? data.funding : undefined,
+});
 
 /** The signer method needed to verify that a channel's keys derive from our seed. */
 export interface PublicKeys {

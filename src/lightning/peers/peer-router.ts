@@ -14,6 +14,7 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { ChannelAccepter } from '../channels/opening/channel-accepter.ts';
 import type { ChannelOpener } from '../channels/opening/channel-opener.ts';
 import type { SpliceRateLimit } from '../channels/splicing/splice-rate-limit.ts';
+import { twinRefusal } from '../channels/twins.ts';
 import type { UnverifiedChannels } from '../channels/unverified-channels.ts';
 import type { Backlog } from './backlog.ts';
 import type { PeerLog } from './peer-log.ts';
@@ -153,6 +154,13 @@ export class PeerRouter implements PeerHandlers {
       } else if (channel !== undefined && message.type === 'funding_signed') {
         opener.signed(channel, message, bytes, turn);
       } else if (channel !== undefined) {
+        const twin = message.type === 'funding_created' ? twinRefusal(channels, channel, message) : undefined;
+        if (twin !== undefined)
+          return turn.dispatch({
+            to: 'channel',
+            channelIndex: channel.index,
+            event: { type: 'fundingUnavailable', ...twin },
+          });
         if (message.type === 'channel_reestablish') this.#options.onReestablish?.(channel, message, turn);
         if (message.type === 'shutdown') this.#options.onShutdown?.(channel, turn);
         if (message.type === 'tx_signatures') this.#options.onSpliceSigned?.(channel, turn);

@@ -7,7 +7,7 @@ import type { ChannelEffect } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
-import type { Message } from '../../../protocols/wire/messages.ts';
+import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { wireMessage } from '../../../src/lightning/channels/channel-wire.ts';
 import { REGTEST_CHAIN_HASH } from '../channel/pair.ts';
@@ -151,6 +151,14 @@ export class Remote {
   reachConfirming(options: ProposeOptions = {}): void {
     this.propose(options);
     this.settle();
+  }
+
+  /** Delivers the waiting funding_created past the check for twins, which earlier versions lacked. */
+  fundUnchecked(): void {
+    const [message] = this.outbox.splice(0);
+    const { index: channelIndex } = this.#bench.channelOf(this.name);
+    const event = { type: 'message', message: message! } as const;
+    this.#bench.run((turn) => turn.dispatch({ to: 'channel', channelIndex, event, bytes: encodeMessage(message!) }));
   }
 
   /** Opens the channel up to its normal state. */

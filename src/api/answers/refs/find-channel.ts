@@ -1,13 +1,13 @@
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
-import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { lifecycleText } from '../../../common/state-text.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { fundingsOf, isFundingVerified, withoutFalseTwins } from '../../../lightning/channels/twins.ts';
 import { ApiError } from '../../errors.ts';
 import { parseChannelRef, type ChannelRef } from '../../fields.ts';
 import { nodeName, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
@@ -31,7 +31,7 @@ interface Choice {
  */
 export function findChannel(node: Parts, ref: string, { preferOpen }: Choice = {}): ShownChannel {
   const word = ref.trim();
-  const matches = matchesOf(node, word);
+  const matches = withoutFalseTwins(matchesOf(node, word), ({ snapshot }) => snapshot.data);
   const [open, ...otherOpen] = matches.filter(({ snapshot }) => isBeforeClose(lifecycleOf(snapshot.value)));
   // Any node can copy an alias, so we never choose between peers.
   if (preferOpen && open && otherOpen.length === 0 && new Set(matches.map(peerOf)).size === 1) return open;
@@ -64,8 +64,13 @@ function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
     named === undefined ? [] : channels.filter(({ snapshot }) => isNamed(snapshot.data, named));
   const live = [...node.channels.all()].map((channel) => shownLive(node, channel));
   const liveByName = byName(live);
-  if (liveByName.length > 0) return liveByName;
+  if (liveByName.some(({ snapshot }) => isFundingVerified(snapshot.data))) return liveByName;
   const ended = shownEnded(node);
+  if (liveByName.length > 0) {
+    // A peer may have taken the name of a closed channel.
+    const genuine = withoutFalseTwins([...liveByName, ...byName(ended)], ({ snapshot }) => snapshot.data);
+    return genuine.some(({ live }) => live) ? genuine.filter(({ live }) => live) : genuine;
+  }
   // lnd writes a short channel id as one number, whose digits could also begin a channel id.
   const byNumber = [...live, ...ended].filter(({ snapshot }) => uniqueIdsOf(snapshot.data).map(String).includes(word));
   const isWritten = (id: bigint): boolean =>
@@ -103,9 +108,6 @@ function isNamed(data: ChannelData, ref: ChannelRef): boolean {
       return hexOf(channelIdOf(data)).startsWith(ref.prefix);
   }
 }
-
-const fundingsOf = (data: ChannelData): Funding[] =>
-  [data, ...(data.formerFundings ?? []), ...attemptsOf(data)].flatMap(({ funding }) => funding ?? []);
 
 const channelIdOfShown = ({ snapshot }: ShownChannel): string => hexOf(channelIdOf(snapshot.data));
 const peerOf = ({ snapshot }: ShownChannel): NodeId => hexOf(snapshot.data.remoteNodeId);

@@ -17,6 +17,7 @@ import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.t
 import type { ChannelTotals } from '../../../lightning/channels/channel-rows.ts';
 import { figuresOf } from '../../../lightning/channels/commitment-figures.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { withoutFalseTwins } from '../../../lightning/channels/twins.ts';
 import type { Node } from '../../../node/node.ts';
 import { secondsOf } from '../values.ts';
 import { outPointOf } from './wallet-terms.ts';
@@ -35,7 +36,10 @@ export const pointTextOf = ({ funding }: ChannelData): string =>
   funding === undefined ? '' : `${displayTxid(funding.txid)}:${funding.outputIndex}`;
 
 export const channelAt = ({ channels }: Node, point: string): LiveChannel | undefined =>
-  [...channels.all()].find(({ data }) => pointTextOf(data) === point);
+  withoutFalseTwins(
+    [...channels.all()].filter(({ data }) => pointTextOf(data) === point),
+    ({ data }) => data,
+  )[0];
 
 export const channelPointOf = ({ funding }: ChannelData): Init<typeof pb.ChannelPointSchema> => ({
   fundingTxid: { case: 'fundingTxidBytes', value: funding?.txid ?? new Uint8Array() },

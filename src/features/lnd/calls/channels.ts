@@ -55,6 +55,7 @@ type Update = Init<typeof pb.ChannelEventUpdateSchema>;
 /** What the client has been told about a channel. */
 interface Told {
   readonly index: number;
+  readonly channelId: string;
   stage: 'nothing' | 'pending' | 'open' | 'closed' | 'resolved';
   /** The funding outpoint with which the channel was reported as open. */
   point: string;
@@ -65,6 +66,7 @@ function toldAtStart(node: Node, channel: LiveChannel, here: Here): Told {
   const { index, data, lifecycle } = channel;
   const told = {
     index,
+    channelId: hexOf(channelIdOf(data)),
     point: views.pointTextOf(data),
     activeAt: views.isActive(channel) ? views.channelPointOf(data) : undefined,
   };
@@ -122,6 +124,7 @@ const subscribeChannelEvents: Served = stream(
     async *run(_request, call) {
       const { node } = call;
       const events = call.events(['channel', 'output', 'block']);
+      /** The key includes the peer, since another peer can give its channel the same id. */
       const known = new Map<string, Told>();
       /** The confirmation of a close may change no state, and then only a block announces it. */
       const closing = new Set<Told>();
@@ -129,27 +132,33 @@ const subscribeChannelEvents: Served = stream(
       for (const channel of node.channels.all()) {
         if (channel.lifecycle === 'opening') continue;
         const told = toldAtStart(node, channel, atStart);
-        known.set(hexOf(channelIdOf(channel.data)), told);
+        known.set(`${told.channelId} ${channel.nodeId}`, told);
         if (channel.lifecycle !== 'normal') closing.add(told);
       }
       for await (const event of events) {
         if (event.type !== 'channel') {
-          const [here, own] = [hereOf(node), event.type === 'output' ? known.get(event.channelId) : undefined];
-          const concerned = event.type === 'block' ? closing : own && closing.has(own) ? [own] : [];
+          const here = hereOf(node);
+          const concerned =
+            event.type === 'output'
+              ? [...closing].filter((told) => told.channelId === event.channelId)
+              : event.type === 'block'
+                ? closing
+                : [];
           const steps = mapped(concerned, (told) => [...updatesOf(node, told, false, here)]);
           yield* (await whileAwaited(call, steps)).flat();
           continue;
         }
         const { channelId, nodeId, state, connection } = event;
         const index = state === 'opening' ? undefined : node.channels.find(nodeId, bytesOf(channelId))?.index;
-        if (index !== undefined && !known.has(channelId))
-          known.set(channelId, { index, stage: 'nothing', point: '', activeAt: undefined });
-        const told = known.get(channelId);
+        const key = `${channelId} ${nodeId}`;
+        if (index !== undefined && !known.has(key))
+          known.set(key, { index, channelId, stage: 'nothing', point: '', activeAt: undefined });
+        const told = known.get(key);
         if (told === undefined) continue;
         yield* updatesOf(node, told, state === 'normal' && connection === 'online');
         if (state === 'normal' || told.stage === 'resolved') closing.delete(told);
         else closing.add(told);
-        if (state === 'closed' || state === 'abandoned') known.delete(channelId);
+        if (state === 'closed' || state === 'abandoned') known.delete(key);
       }
     },
   },

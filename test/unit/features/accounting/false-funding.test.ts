@@ -41,7 +41,9 @@ it.each(['a deposit', 'another channel'])('the books leave out a channel whose f
   const alice = new Remote(bench);
   alice.reachNormal({ pushMsat: 7_000n });
   const outpoint = { txid: (named === 'a deposit' ? deposit : alice.funding).getHash(), outputIndex: 0 };
-  new Remote(bench, { name: 'carol' }).reachConfirming({ pushMsat: 400_000_000n, outpoint });
+  const carol = new Remote(bench, { name: 'carol' });
+  carol.propose({ pushMsat: 400_000_000n, outpoint });
+  carol.fundUnchecked();
   expect(bench.store.indexes('live')).toHaveLength(2);
   expect(await accountsOf(bench)).toEqual([
     ['wallet', 50_000_000n, 50_000_000n],

@@ -103,10 +103,11 @@ describe.each(['without a restart', 'restarted after each block'])('a funding, %
     const node = setUp();
     // A peer can name any transaction, here one that is meant for another channel.
     node.alice.funding.outs[0]!.value -= 1n;
-    const other = new Remote(node.bench, { channelIndex: 1 });
+    node.bench.connect('mallory');
+    const other = new Remote(node.bench, { name: 'mallory' });
     other.reachConfirming({ outpoint: { txid: node.alice.funding.getHash(), outputIndex: 0 } });
     const left = node.bench.left.length;
-    const named = node.bench.channels.find(idOf('alice'), other.data.channelId!)!.index;
+    const named = node.bench.channels.find(idOf('mallory'), other.data.channelId!)!.index;
     node.block(node.alice.funding);
     expect(node.bench.channels.get(named)).toBeUndefined();
     const failure = { code: 'wrong_funding' };
@@ -213,7 +214,7 @@ describe('a peer that names the funding of another channel as its own', () => {
     first.reachConfirming();
     const second = new Remote(bench, { name: 'mallory', channelIndex: 1 });
     second.reachConfirming({ outpoint: { txid: first.funding.getHash(), outputIndex: 0 } });
-    expect(bench.channels.ofPeer(idOf('mallory'))).toHaveLength(2);
+    expect(bench.channels.ofPeer(idOf('mallory'))).toHaveLength(1);
     first.confirm();
     expect(bench.channels.ofPeer(idOf('mallory')).map(({ lifecycle }) => lifecycle)).toEqual(['normal']);
   });
