@@ -1,4 +1,5 @@
 import { and, not, setup, type StateValueFrom } from 'xstate';
+import { sumOf } from '../../protocols/units.ts';
 import type { PartOutcome, PaymentData, PaymentEffect, PaymentEvent, PaymentFailure, PaymentPart } from './payment.ts';
 import { stepsOf, type ActorContext } from './stepping.ts';
 
@@ -21,6 +22,14 @@ const isLast = (parts: readonly PaymentPart[], event: PaymentEvent): boolean =>
   'part' in event && parts.every(({ number }) => number === event.part);
 
 const isTimeUp = ({ deadlineMs }: PaymentData, { nowMs }: PartFailed): boolean => nowMs >= deadlineMs;
+
+/** After `mpp_timeout`, the same routes are tried again, so only this limit stops a payee that always answers so. */
+const MAX_TIMED_OUT_SETS = 2n;
+
+function keepsTimingOut({ parts, amountMsat }: PaymentData): boolean {
+  const timedOut = parts.filter(({ outcome }) => outcome?.kind === 'failed' && outcome.failure.code === 'mpp_timeout');
+  return sumOf(timedOut.map(({ route }) => route.amountMsat)) >= MAX_TIMED_OUT_SETS * amountMsat;
+}
 
 /**
  * Returns the failure to report for the whole payment. If the failed part cannot be retried, this is the part's own
@@ -141,7 +150,11 @@ export const paymentMachine = setup({
     isProbeAnswered: ({ context: { data }, event }) =>
       data.purpose === 'probe' && event.type === 'partFailed' && event.isUnknownToPayee,
     mayRetry: ({ context: { data }, event }) =>
-      event.type === 'partFailed' && event.mayRetry && !isTimeUp(data, event) && data.parts.length < data.maxAttempts,
+      event.type === 'partFailed' &&
+      event.mayRetry &&
+      !isTimeUp(data, event) &&
+      data.parts.length < data.maxAttempts &&
+      !keepsTimingOut(data),
   },
   actions: {
     findFirstRoutes: always(({ parts }) => ({ effects: [{ type: 'findRoutes', isFirst: parts.length === 0 }] })),

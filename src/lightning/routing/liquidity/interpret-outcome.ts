@@ -45,7 +45,7 @@ export interface RetryAdvice {
   /**
    * The next request adds these to its exclusions. Except after `mpp_timeout`, each advice to retry excludes something,
    * overrides a policy with a newer one or counts from a later block, so the next attempt differs. A node that keeps
-   * sending that failure or newer policies is stopped by the payment's own limit on attempts.
+   * sending that failure or newer policies is stopped by the payment's own limits on attempts.
    */
   readonly exclude: Exclusions;
   /** Expiries must count from this height, because the payee's chain is ahead of ours. */

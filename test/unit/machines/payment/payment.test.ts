@@ -193,6 +193,21 @@ describe('the chart of a payment', () => {
   const sumOut = (data: PaymentData): bigint =>
     out(data).reduce((sum, { route: { amountMsat } }) => sum + amountMsat, 0n);
 
+  it.each([1, 4])('sends its amount three times at most to a payee that answers mpp_timeout (%i parts)', (count) => {
+    const created = (emit: Parameters<typeof createPayment>[1]) =>
+      createPayment({ ...payment, maxAttempts: 100 }, emit);
+    const { actor } = reactionOf(created, events.search as PaymentEvent);
+    const partMsat = payment.amountMsat / BigInt(count);
+    const failure = { code: 'mpp_timeout', message: 'late' };
+    for (let round = 0; round < 10 && dataOf(actor).failure === undefined; round++) {
+      actor.send({ type: 'routesFound', routes: Array.from({ length: count }, () => routeOf(partMsat)) });
+      for (const { number: part } of out(dataOf(actor))) actor.send({ type: 'htlcOffered', part, htlc });
+      for (const { number: part } of out(dataOf(actor)))
+        actor.send({ type: 'partFailed', part, failure, mayRetry: true, isUnknownToPayee: false, nowMs: 0 });
+    }
+    expect([actor.getSnapshot().value, dataOf(actor).parts.length]).toEqual(['failed', 3 * count]);
+  });
+
   it('sends what failed anew while the rest stands, and is settled once the last part is', () => {
     const { actor } = reactionOf((emit) => createPayment(payment, emit), events.search as PaymentEvent);
     const state = (): string => String(actor.getSnapshot().value);
