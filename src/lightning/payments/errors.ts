@@ -115,7 +115,7 @@ export const hashTaken = (paymentHash: string): PaymentError =>
     },
   );
 
-/** Creates the error for an invoice whose preimage belongs to a payment (hex hash) that this node has made. */
+/** Creates the error for an invoice whose preimage belongs to a payment (hex hash) that this node has made or received. */
 export const hashOfPayment = (paymentHash: string): PaymentError =>
   new PaymentError('preimage_used', 'a payment of this node has used this preimage: choose a new, random one', {
     paymentHash,

@@ -2,6 +2,7 @@ import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
 import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import type { InvoiceEffect, InvoiceEvent } from '../../../../machines/invoice/invoice.ts';
 import { unknownDetails } from '../../../../machines/invoice/rules.ts';
+import type { PaymentState } from '../../../../machines/payment/payment.machine.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
@@ -52,8 +53,8 @@ export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   readonly publish: (notice: PaymentsNotice) => void;
   /** Deletes an invoice's related data from other tables. Called in the same turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
-  /** Returns whether this node has made a payment with this hash, even one that has failed or is archived. */
-  readonly hasPayment: (paymentHash: Uint8Array) => boolean;
+  /** Returns the state of our own payment that has this hash or an AMP part with it, even one that has failed or is archived. */
+  readonly paymentState: (paymentHash: Uint8Array) => PaymentState | undefined;
   readonly onReceived: PaymentsListener['received'];
   /** Called once all HTLCs of a paid invoice are irrevocably resolved and their resolution is stored on disk. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
@@ -106,13 +107,21 @@ export class InvoiceRegistry {
     const made = makeInvoice(this.#options, request, nowMs);
     const { paymentHash: hash } = made;
     const isChosen = (request.preimage ?? request.hold?.paymentHash) !== undefined;
-    if (isChosen && (this.#find(hash) ?? this.#options.store.archived.invoice(hash))) throw hashTaken(hashKey(hash));
-    // The payee of that payment, and perhaps each node on its route, knows the preimage.
-    if (request.preimage !== undefined && this.#options.hasPayment(hash)) throw hashOfPayment(hashKey(hash));
+    if (isChosen) this.#checkUnused(hash, request.preimage !== undefined);
     const invoice = this.#add(requestedInvoice(request, made, nowMs));
     assignIndexes(invoice, this.#options.store);
     this.#touch(invoice);
     return invoiceRecord(storedInvoice(invoice));
+  }
+
+  /** A node on the route that knows the preimage could keep the invoice's payment. */
+  #checkUnused(hash: Uint8Array, hasPreimage: boolean): void {
+    const { store, paymentState } = this.#options;
+    if (this.#find(hash) ?? store.archived.invoice(hash)) throw hashTaken(hashKey(hash));
+    // A hold invoice may wrap a payment of ours, as in a swap, until that payment has revealed the preimage.
+    const state = paymentState(hash);
+    const isKnown = hasPreimage ? state !== undefined : state === 'succeeded' || state === 'settling';
+    if (isKnown || store.hasAmpPart(hash)) throw hashOfPayment(hashKey(hash));
   }
 
   /** Refreshes an invoice's route hints. Returns false instead if it is not open, or if the caller chose its hints. */

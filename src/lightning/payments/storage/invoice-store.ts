@@ -16,7 +16,7 @@ import { IndexCounter, readByIndex, timeFilter, type Filter, type IndexPage } fr
 import { invoiceRows, type InvoiceRow } from './invoice-rows.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { storedText } from './schema.ts';
-import { ampPartCodec, takenPartsText } from './taken-parts.ts';
+import { ampPartCodec, ampPartPrefix, takenPartsText } from './taken-parts.ts';
 import { Transfers } from './transfers.ts';
 
 /**
@@ -300,6 +300,12 @@ export class InvoiceStore {
       paymentHash,
     );
     return { addIndex: row?.add_index ?? undefined, paymentSecret: row?.secret ?? undefined };
+  }
+
+  /** Returns whether we have settled an HTLC with this hash as part of an AMP payment that is not archived yet. */
+  hasAmpPart(paymentHash: Uint8Array): boolean {
+    const sql = 'SELECT 1 FROM invoices INDEXED BY amp_sets WHERE amp_set_id IS NOT NULL AND instr(taken_parts, ?)';
+    return this.#database.get(sql, ampPartPrefix(paymentHash)) !== undefined;
   }
 
   /** Sums the payments of an AMP invoice, archived ones included. */

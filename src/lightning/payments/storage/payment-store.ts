@@ -177,6 +177,12 @@ export class PaymentStore {
     return this.#rowOf(paymentHash)?.state ?? (this.archived.hasPayment(paymentHash) ? 'succeeded' : undefined);
   }
 
+  /** Like `stateOf`, for the hash of an HTLC. Each part of an AMP payment has a hash of its own. */
+  stateOfHtlc(htlcHash: Uint8Array): PaymentState | undefined {
+    const row = this.#database.get<{ hash: Uint8Array }>(`SELECT ${PAYMENT_OF_HTLC} AS hash`, htlcHash, htlcHash);
+    return row && this.stateOf(row.hash);
+  }
+
   /** Returns the payments in flight, omitting any payment whose rows are corrupt. */
   inFlight(): StoredPayment[] {
     return paymentRows.all(this.#database, this.#rowsInFlight());

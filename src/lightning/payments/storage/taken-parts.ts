@@ -35,6 +35,9 @@ export const takenPartsText = (parts: readonly TakenPart[], createdMs: number): 
     }),
   );
 
+/** Returns the text with which the `ampInHex` of a part with this hash begins. */
+export const ampPartPrefix = (paymentHash: Uint8Array): string => `"${hexOf(paymentHash)}`;
+
 const entriesOf = (text: string | null): Entry[] => JSON.parse(text ?? '[]') as Entry[];
 
 /** Returns the channel and the amount of each part, which all versions have stored. */

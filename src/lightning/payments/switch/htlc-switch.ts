@@ -103,7 +103,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       ...common,
       store: stores.invoices,
       onSettled: options.onSettled,
-      hasPayment: (paymentHash) => this.payments.stateOf(paymentHash) !== undefined,
+      paymentState: (hash) => this.payments.stateOf(hash) ?? stores.payments.stateOfHtlc(hash),
       onReceived: (paymentHash, beforeMsat, nowMsat) => this.#listener?.received(paymentHash, beforeMsat, nowMsat),
       onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
     });

@@ -23,6 +23,7 @@ function setUp() {
     addIndexes: { next: vi.fn(), reset: vi.fn() },
     settleIndexes: { next: vi.fn(), reset: vi.fn() },
     beingPaid: () => store.inStates('collecting', 'held', 'settling'),
+    hasAmpPart: () => false,
     archived: { invoice: () => world.archived, errorFor: () => undefined },
     nextExpiryMs: () =>
       open().length === 0 ? undefined : Math.min(...open().map(({ expiresAtMs }: Fake) => expiresAtMs)),
@@ -36,6 +37,7 @@ function setUp() {
     fake({
       clock,
       store,
+      paymentState: () => undefined,
       currency: 'bcrt',
       signer: signerOf('alice').node,
       randomBytes: (size) => filled(++count + 100, size),

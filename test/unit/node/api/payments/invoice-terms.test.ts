@@ -47,6 +47,18 @@ describe('an invoice', () => {
     expect((await refusal({ preimage })).code).toBe('preimage_used');
   });
 
+  it('takes neither preimage nor hash of an AMP part that was sent or received', async () => {
+    await busy.call(busy.bob, 'keysend', { nodeId: busy.carol.nodeId, amountMsat: 1_000n, amp: true });
+    await busy.mesh.runFor(1_000);
+    const part = (await busy.call(busy.carol, 'invoices', {})).invoices[0]!.htlcs![0]!;
+    for (const node of [busy.bob, busy.carol]) {
+      const used = { code: 'preimage_used' };
+      await expect(busy.invoice(node, { preimage: part.preimage })).rejects.toMatchObject(used);
+      const hold = busy.call(node, 'holdinvoice', { amountMsat: 1_000n, paymentHash: part.paymentHash });
+      await expect(hold).rejects.toMatchObject(used);
+    }
+  });
+
   it("has the caller's hints and delta, also for a hold invoice", async () => {
     const { alice, bob, carol } = busy;
     const terms = { routeHints: [`${alice.nodeId}:7x8x9:1000:20:144+${carol.nodeId}`], finalCltvDelta: 90 };
