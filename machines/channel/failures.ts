@@ -69,16 +69,20 @@ export function failureOf(event: ChannelEvent): ChannelFailure {
 
 const DATA_LOST = peerText`this node has lost the state of the channel, and asks for it to be closed with your latest commitment`;
 
-/** What the peer is told of a failure, by its code. The failure's `reason` is for the owner alone. */
+/**
+ * What the peer is told of a failure, by its code. The failure's `reason` is for the owner alone. Other failures
+ * bring their own text, which is not stored, so an `error` that is repeated after a reconnection names no cause.
+ */
 const ERROR_TEXTS: Readonly<Record<string, PeerText>> = {
   [FORCED]: peerText`this node was told to close the channel without its peer`,
   data_lost: DATA_LOST,
   fallen_behind: DATA_LOST,
-  fulfilment_deadline: peerText`an HTLC that we fulfilled was not removed in time`,
+  fulfilment_deadline: peerText`the peer has not removed HTLCs that we fulfilled in time`,
   funding_double_spent: peerText`an input of the funding transaction was double-spent`,
+  funding_replaced: peerText`a reorg has confirmed another attempt of the funding transaction`,
   funding_spent: peerText`the funding output was spent without a mutual close`,
   funding_unavailable: peerText`this node cannot go on with the opening`,
-  htlc_timed_out: peerText`an HTLC that we offered has expired`,
+  htlc_timed_out: peerText`the peer still holds HTLCs that have expired`,
   opening_timed_out: peerText`the peer did not go on with the opening in time`,
   wrong_funding: peerText`the funding output does not pay the agreed amount to the agreed script`,
 };
@@ -90,7 +94,7 @@ const ERROR_TEXTS: Readonly<Record<string, PeerText>> = {
 export function errorMessage(
   { data }: ChannelContext,
   { code }: ChannelFailure,
-  text: PeerText = ERROR_TEXTS[code] ?? peerText`the channel has failed`,
+  text: PeerText = ERROR_TEXTS[code] ?? peerText`the channel has failed earlier`,
 ): Step {
   return {
     effects: [{ type: 'send', message: { type: 'error', channelId: channelIdOf(data), data: printable(text) } }],

@@ -88,7 +88,7 @@ export class LossyMesh {
   /** What nobody may say or log, but that a channel whose state is lost is to be closed, and that it is. */
   problems(): string[] {
     const expected =
-      /lost the (latest )?state|lost state|reestablish_commitment_number|next_commitment_number|without a mutual close|without its peer/;
+      /lost the (latest )?state|lost state|reestablish_commitment_number|next_commitment_number|without a mutual close|without its peer|has failed earlier/;
     return this.mesh.problems.filter((problem) => !expected.test(problem));
   }
 

@@ -371,14 +371,16 @@ const ALARMS = [
 /** A node says this to its peer when its owner or an HTLC's deadline closes by force, or a block shows such a close. */
 const FORCED_CLOSE =
   /sends error to \S+: (this node was told to close|the peer still holds HTLC|the peer has not removed HTLC|the funding output was spent without)/;
+/** A node repeats or echoes an `error`, whose first text was judged when it was sent. */
+const REPEATED = /sends error to \S+: the channel has failed earlier/;
 const ALARM = new RegExp(`"alarm":"(${ALARMS.join('|')})"`);
 /** The mempool is full, or holds the peer's rival transaction, which pays more. */
 const OUTBID = /(<= old feerate|less fees than conflicting|mempool min fee not met).*"alarm":"broadcast_rejected"/;
 /** The miners got an HTLC that was too small for an output. */
 const DUST = /lost: [0-9]{1,3}((\.[0-9]+)? sat|\u202f[0-9]{3} msat) .*"alarm":"money_lost"/;
 /** An opening ends, since a reorg or other openings have taken the wallet's coins. */
-const NO_COINS = /sends error to \S+: the wallet can spend/;
+const NO_COINS = /sends error to \S+: this node cannot go on with the opening/;
 const NO_SIGNER = /sends error to \S+: the node's signer is unreachable/;
 
 const isHardship = (problem: string): boolean =>
-  [FORCED_CLOSE, ALARM, OUTBID, DUST, NO_COINS, NO_SIGNER].some((pattern) => pattern.test(problem));
+  [FORCED_CLOSE, REPEATED, ALARM, OUTBID, DUST, NO_COINS, NO_SIGNER].some((pattern) => pattern.test(problem));
