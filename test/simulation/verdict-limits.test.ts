@@ -31,6 +31,7 @@ function evidenceOf(facts: Facts): Evidence {
   };
   return fake({
     isPlayedOut: facts.isPlayedOut,
+    faults: { disk: { hasDamagedRecord: false }, backend: {}, hinderedHeights: new Set() },
     deepestReorg: facts.deepestReorg ?? 0,
     weather,
     payments,

@@ -49,14 +49,7 @@ import { byPriority, hasPriority, isWanted, jobOf, jobOfSweep, roundOf, type Rou
 import { SuspectUtxos } from './suspect-utxos.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
-import {
-  outpointKey,
-  walletInputsOf,
-  type ChannelClaim,
-  type RaisedFee,
-  type Sweep,
-  type SweepRequest,
-} from './sweep.ts';
+import { outpointKey, type ChannelClaim, type RaisedFee, type Sweep, type SweepRequest } from './sweep.ts';
 import type { UtxoSupply, Shortage } from './utxo-supply.ts';
 import { isEconomical, isOutpaid, isPenalty } from './worth.ts';
 

@@ -117,6 +117,8 @@ export class SweepRig {
 
   #start(): Sweeper {
     const backend: SweeperOptions['chain'] = {
+      tip: () => this.#rpc.tip(),
+      unspentOutput: (txid, outputIndex) => this.#rpc.unspentOutput(txid, outputIndex),
       mempoolSpends: (outputs) => this.#rpc.mempoolSpends(outputs),
       floorFeeratePerKw: () => this.#rpc.floorFeeratePerKw(),
       broadcast: async (transaction) => {

@@ -50,7 +50,7 @@ function feedOf(all: LiveChannel[] = [], database = openDatabase({ path: ':memor
       add: (entry: () => { type: string; subject: Uint8Array }) =>
         entries.push(`${entry().type} ${hexOf(entry().subject)}`),
     },
-    channels: { ...channelsOf(all), hasFrozen: false },
+    channels: { ...channelsOf(all), dropped: [] as [number, object][] },
     streams: { all: vi.fn((): object[] => []), blockConnected: vi.fn(), revertTo: vi.fn() },
   };
   const feed = new ChainFeed(fake(parts));
@@ -298,17 +298,17 @@ describe('a block without transactions of ours', () => {
 });
 
 describe('the position in the chain', () => {
-  it('goes back once to the last block before a channel was frozen', () => {
-    const first = feedOf();
-    first.take(blockAt(110));
-    first.channels.hasFrozen = true;
-    for (const height of [111, 112]) first.take(blockAt(height));
+  it('stays when a frozen channel drops an event, and only that channel is to read blocks again', () => {
+    const { take, channels, database } = feedOf();
+    take(blockAt(110));
+    channels.dropped.push([4, { type: 'blockConnected', transactions: [] }], [5, { type: 'feeEstimate' }]);
+    take(blockAt(111));
+    channels.dropped.push([7, { type: 'fundingSpent', depth: 1 }]);
+    for (const height of [112, 113]) take(blockAt(height));
 
-    const second = feedOf([], first.database);
-    expect(second.feed.startAt(ref(200))).toEqual(ref(110));
-    for (const height of [111, 112]) second.take(blockAt(height));
-    expect([second.wallet.rewindTo.mock.calls, second.streams.revertTo.mock.calls]).toEqual([[[ref(110)]], [[110]]]);
-    expect(feedOf([], first.database).feed.startAt(ref(200))).toEqual(ref(112));
+    const { feed } = feedOf([], database);
+    expect(feed.startAt(ref(200))).toEqual(ref(113));
+    expect(feed.missed.all()).toEqual([{ channelIndex: 7, height: 111, hasMissedReorg: false }]);
   });
 
   it('is not written by a turn without a block', () => {

@@ -9,25 +9,29 @@ export interface Records {
   readonly columns?: readonly string[];
 }
 
-const whole = (...tables: readonly string[]): Record<string, Records> =>
-  Object.fromEntries(tables.map((table) => [table, {}]));
+const whole = (tables: string): Record<string, Records> =>
+  Object.fromEntries(
+    tables
+      .trim()
+      .split(/\s+/)
+      .map((table) => [table, {}]),
+  );
 
 /** The node can learn or compute these again. */
-const CACHES = whole(
-  ...['gossip_channels', 'gossip_nodes', 'gossip_updates', 'gossip_image', 'peer_channel_updates', 'peers_said'],
-  ...['gossip_changed_channels', 'gossip_changed_nodes', 'liquidity', 'liquidity_nodes', 'rates', 'wallet_block_times'],
-  ...['backup_copies', 'sent_backups', 'peer_blobs', 'compaction'],
-);
+const CACHES = whole(`
+  gossip_channels gossip_nodes gossip_updates gossip_image peer_channel_updates peers_said gossip_changed_channels
+  gossip_changed_nodes liquidity liquidity_nodes rates wallet_block_times backup_copies sent_backups peer_blobs
+  compaction
+`);
 
 /** These tell what has happened, and no decision about funds reads them. */
-const HISTORY = whole(
-  ...['archive_outbox', 'archived_gaps', 'archived_invoices', 'archived_orders', 'archived_payments', 'archived_sums'],
-  ...['archived_totals', 'feed_archived', 'feed_events', 'feed_expiries', 'webhook_deliveries', 'webhooks', 'inbox'],
-  ...['circuit_totals', 'invoice_totals', 'payment_totals', 'purchase_totals', 'index_counters', 'sqlite_sequence'],
-  ...['goods', 'sales', 'sale_sources', 'purchases', 'purchase_challenges', 'orders', 'requested_invoices'],
-  ...['invoice_channels', 'labels', 'wallet_labels', 'noted_shares', 'nwc_transactions', 'success_actions'],
-  ...['payment_part_hashes', 'onions_seen'],
-);
+const HISTORY = whole(`
+  archive_outbox archived_gaps archived_invoices archived_orders archived_payments archived_sums archived_totals
+  feed_archived feed_events feed_expiries webhook_deliveries webhooks inbox circuit_totals invoice_totals
+  payment_totals purchase_totals index_counters sqlite_sequence goods sales sale_sources purchases
+  purchase_challenges orders requested_invoices invoice_channels labels wallet_labels noted_shares nwc_transactions
+  success_actions payment_part_hashes onions_seen
+`);
 
 export const RECORDS: Readonly<Record<string, Records>> = {
   ...CACHES,
