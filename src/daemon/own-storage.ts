@@ -4,7 +4,7 @@ import { lockDataFolder } from '../adapters/files/lock.ts';
 import { commitPathOf } from '../adapters/sqlite/commit-file.ts';
 import { openNodeDatabase, takeDatabase } from '../adapters/sqlite/node-database.ts';
 import { forgetLastCommit } from '../common/storage/last-commit.ts';
-import type { NodeOptions } from '../features/all/node.ts';
+import { NODE_CHECKSUMS, type NodeOptions } from '../features/all/node.ts';
 import { WorkingCopy } from '../features/failover/working-copy.ts';
 import { ConfigError, type Config } from './config/config.ts';
 import { DATABASE_FILE, PAGE_BYTES } from './data-files.ts';
@@ -22,7 +22,7 @@ export function openOwnStorage(
 ): (nodeId: string) => Storage {
   const lock = lockDataFolder(dataDir);
   release.push(() => lock.release());
-  const opened = openNodeDatabase(resolve(dataDir, DATABASE_FILE), PAGE_BYTES);
+  const opened = openNodeDatabase(resolve(dataDir, DATABASE_FILE), PAGE_BYTES, NODE_CHECKSUMS);
   let { database } = opened;
   release.push(() => {
     try {
@@ -47,7 +47,7 @@ export function openOwnStorage(
 export function giveUpOwnStorage({ dataDir }: Config): void {
   const path = resolve(dataDir, DATABASE_FILE);
   if (!existsSync(path)) return;
-  const { database } = openNodeDatabase(path, PAGE_BYTES);
+  const { database } = openNodeDatabase(path, PAGE_BYTES, NODE_CHECKSUMS);
   try {
     forgetLastCommit(database);
     rmSync(commitPathOf(path), { force: true });

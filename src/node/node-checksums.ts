@@ -23,15 +23,15 @@ export const CHANNEL_AND_WALLET_CHECKSUMS: ChecksumRules = {
 
 const CORE_CHECKSUMS: ChecksumRules = {
   ...CHANNEL_AND_WALLET_CHECKSUMS,
-  payments: { where: '$.finished_ms IS NULL' },
+  // A finished payment still counts against its token's budget.
+  payments: { where: '$.finished_ms IS NULL OR $.token_id NOT NULL', lazy: '$.finished_ms NOT NULL' },
   payment_parts: { where: '$.outcome IS NULL' },
   payment_searches: { columns: ['created_ms', 'payment_hash'] },
   circuits: { where: '$.finished_ms IS NULL' },
   // Anybody can create open invoices, so each is checked when it is read.
   invoices: { where: "$.state IN ('open', 'collecting', 'held', 'settling')", lazy: "$.state = 'open'" },
   payment_keys: { lazy: '1' },
-  payment_alternatives: { lazy: '1' },
-  ...allRows('invoice_parts', 'offers', 'payouts', 'tips', 'tokens', 'allowances'),
+  ...allRows('invoice_parts', 'payment_alternatives', 'offers', 'payouts', 'tips', 'tokens', 'allowances'),
   ...allRows('doubted_channels', 'contributions', 'forwarding_policies', 'older_fees', 'balance_steps'),
   ...allRows('peers', 'peers_named', 'found_copies'),
   ...allRows('towers', 'tower_sessions', 'tower_session_channels', 'tower_cursors', 'tower_gaps'),

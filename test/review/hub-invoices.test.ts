@@ -109,7 +109,7 @@ function hubOf(count: number, termsOf: (index: number) => Fake = () => ({}), min
   };
   parts.reserve = new FeeReserve({ ...parts, maxUnbackedSat: () => parts.maxUnbackedSat });
   parts.risk = new RiskAccount(parts, parts);
-  const trust = new Trust(parts, fake({ watched: () => [] }));
+  const trust = new Trust(parts, fake({ watched: () => [], damage: () => undefined }));
   const rooms = new Rooms(parts, fake({}), fake({ cheated: () => undefined }), trust);
   const inbound = new Inbound(parts, rooms, fake({}), fake({ buys: () => false }), trust);
   return { ...parts, rooms, inbound, directory: channelDirectory(parts) };

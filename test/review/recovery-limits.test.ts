@@ -45,6 +45,8 @@ describe('one flipped bit', { timeout: 120_000 }, () => {
     }
     await pay();
     await flipWhileDown(busy, 'payments', 'charged_msat', `charged_msat & ~${mask}`);
+    // The start leaves finished payments to a check that begins a minute later.
+    await mesh.runFor(60_000);
     const isRefused = await pay().then(
       () => false,
       () => true,

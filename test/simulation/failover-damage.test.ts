@@ -1,6 +1,7 @@
 /** A node on several machines meets a log that was rolled back, damaged disks, and standbys that could not run it. */
 // @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
+import { applyFlips } from '../../src/devnet/testing/hostile/faults/bit-flips.ts';
 import { detach, moveFromLog, moveToLog } from '../../src/features/failover/move.ts';
 import { WorkingCopy } from '../../src/features/failover/working-copy.ts';
 import { archiveBefore } from '../../src/features/history/archiver.ts';
@@ -87,7 +88,9 @@ describe('a log that was rolled back', () => {
 
 describe("damage on the leader's disk", () => {
   const damage = ({ folder }: Machine): unknown =>
-    folder.database!.run("UPDATE invoices SET description = 'damaged' WHERE description = 'sound'");
+    applyFlips(folder.database!, [
+      { table: 'invoices', column: 'description', value: "'damaged'", where: "description = 'sound'", name: '' },
+    ]);
   const isSound = ({ folder }: Machine): boolean =>
     folder.database!.get("SELECT 1 FROM invoices WHERE description = 'sound'") !== undefined;
   const makeSnapshotDue = (): unknown => Object.assign(site.log.head!, { bytesSinceSnapshot: 1e9 });

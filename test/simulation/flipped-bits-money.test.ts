@@ -45,10 +45,11 @@ function play(more: readonly object[], afterwards?: (world: World) => Promise<st
 }
 
 it.each([
-  ['while the channels are open', 1],
-  ['while the first commitment waits for a block', 6],
-  ['while HTLCs are claimed on chain', 17],
-])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block) => {
+  ['while the channels are open', 1, false],
+  ['while the first commitment waits for a block', 6, false],
+  ['while HTLCs are claimed on chain', 17, false],
+  ['while the node runs', 1, true],
+])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block, isRunning) => {
   const tried = new Set<string>();
   const faults: string[] = [];
   // The run without a flip shows which tables have rows, apart from those that are empty again by its end.
@@ -61,7 +62,7 @@ it.each([
   });
   expect(control.faults, control.story).toEqual([]);
   for (const flip of new Seeded(`${DRAW} ${block}`).shuffled(columns).filter((_each, place) => place % STEP === 0)) {
-    const outcome = await play([{ block, kind: 'flipBit', draw: DRAW, ...flip }]);
+    const outcome = await play([{ block, kind: 'flipBit', draw: DRAW, isRunning, ...flip }]);
     if (outcome.effects?.flipBit === 1) tried.add(flip.table);
     faults.push(...outcome.faults.map((fault) => `${flip.table}.${flip.column}: ${fault}`));
     faults.push(...(outcome.tolerated ?? []).map((row) => `${flip.table}.${flip.column}: a loss of the kind ${row}`));

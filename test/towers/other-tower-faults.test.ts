@@ -160,6 +160,8 @@ describe("a guest at somebody else's tower", () => {
     const { mesh, bob, attic } = hosted.guarded;
     await hosted.pay();
     bob.crash();
+    // An old copy has its own checksums.
+    bob.database.run('DELETE FROM row_checksums');
     bob.database.run('UPDATE tower_sessions SET applied = 0');
     bob.database.run('DELETE FROM tower_session_channels');
     await hosted.restart();

@@ -1,9 +1,12 @@
 /** Opens the SQLite database of a node that does not use PostgreSQL, and checks whether the database may be stale. */
 import { existsSync, statSync } from 'node:fs';
 import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
+import { atOnce } from '../../common/runtime/slices.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { AFTER_DAMAGE, damagedError } from '../../common/storage/errors.ts';
 import { hasTable, lastCommitOf } from '../../common/storage/last-commit.ts';
+import { CoveredTables, type ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
+import { findSuspects } from '../../common/storage/row-checksums/find-damage.ts';
 import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
 import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
 import { commitPathOf, readCommitFile } from './commit-file.ts';
@@ -41,19 +44,22 @@ export interface OpenedDatabase {
  *
  * If commits are missing or the damage cannot be repaired, throws `StorageError` and leaves the file unchanged.
  */
-export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabase {
+export function openNodeDatabase(path: string, pageBytes: number, rules: ChecksumRules = {}): OpenedDatabase {
   undoHalfAdoption(path);
   const hasLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
   const { doubt, damage } =
     inspectFile(path, false, (connection) => {
       const file = new ConnectedDatabase(connection, path, true);
+      const tables = new CoveredTables(file, rules);
+      // A flipped bit in a large table may have broken its order or an index, which only a copy repairs.
+      const isSound = (): boolean => isLiveSound(file) && atOnce(findSuspects(file, tables, false)).length === 0;
       const found = {
         doubt: doubtOf(file, hasLog),
-        damage: needsWholeCheck(file, 'integrity_check', () => isLiveSound(file)) ? damageOf(file) : undefined,
+        damage: needsWholeCheck(file, 'integrity_check', isSound) ? damageOf(file) : undefined,
       };
       if (found.damage === undefined) return found;
       if (saltOf(file) !== 0) throw damagedError(path, found.damage.finding);
-      copySoundParts(file, found.damage);
+      copySoundParts(file, found.damage, tables);
       return found;
     }) ?? {};
   const repaired = damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;

@@ -6,11 +6,13 @@ import { dirname } from 'node:path';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { damagedError, toStorageError } from '../../common/storage/errors.ts';
 import { hasTable } from '../../common/storage/last-commit.ts';
-import { decodeStatements, runAgain } from '../../common/storage/statements.ts';
+import type { CoveredTables } from '../../common/storage/row-checksums/covered-table.ts';
+import { decodeStatements, runAgain, type Statement } from '../../common/storage/statements.ts';
 import { dump } from '../../features/failover/dump.ts';
 import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { openScratch } from './database-file.ts';
+import { mendedRows } from './mended-rows.ts';
 
 /** The tables that the node can repopulate: the network graph, liquidity estimates and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
@@ -63,7 +65,7 @@ const asideOf = (path: string): string => `${path}.damaged`;
 /**
  * Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid.
  */
-export function copySoundParts(database: Database, { isCacheHit, isJournalHit }: Damage): void {
+export function copySoundParts(database: Database, { isCacheHit, isJournalHit }: Damage, tables?: CoveredTables): void {
   const path = scratchOf(database.path);
   rmSync(path, { force: true });
   const { page_size: pageBytes = 0 } = database.get<{ page_size: number }>('PRAGMA page_size') ?? {};
@@ -72,7 +74,12 @@ export function copySoundParts(database: Database, { isCacheHit, isJournalHit }:
     copy.run('PRAGMA foreign_keys = OFF');
     const isEmptied = (table: string): boolean =>
       table === 'journal' ? isJournalHit : isCacheHit && CACHE.test(table);
-    for (const chunk of dump(database, isEmptied)) {
+    const covered = tables?.names() ?? [];
+    const rowsOf = (name: string): Iterable<Statement> | undefined => {
+      if (isEmptied(name)) return [];
+      return tables && covered.includes(name) ? mendedRows(database, tables.get(name)) : undefined;
+    };
+    for (const chunk of dump(database, rowsOf)) {
       if (copy.transaction(() => runAgain(copy, decodeStatements(chunk))) !== undefined)
         throw damagedError(database.path, 'one of its tables has an invalid row');
     }

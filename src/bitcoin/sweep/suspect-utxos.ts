@@ -26,6 +26,7 @@ export class SuspectUtxos {
   readonly #byClaim = new Map<string, Suspects>();
   /** The backend lacks these UTXOs, or knows them with another amount. */
   #wrong: Outpoint[] = [];
+  #height = 0;
   #verified: Outpoint[] = [];
 
   /** Returns true if the rejection is not worth waiting out, since the sweep needs other UTXOs. */
@@ -53,8 +54,10 @@ export class SuspectUtxos {
     if (chain.light !== undefined) return false;
     const wrong: Outpoint[] = [];
     for (const utxo of without(rejected.flatMap(walletInputsOf), [...this.#verified, ...this.#wrong])) {
-      const found = await chain.unspentOutput(utxo.txid, utxo.outputIndex);
-      const isSound = found ? found.amountSat === wallet.utxoSat(utxo) : (await chain.mempoolSpends([utxo])).length > 0;
+      const isKnown = async (): Promise<boolean> =>
+        (await chain.unspentOutput(utxo.txid, utxo.outputIndex))?.amountSat === wallet.utxoSat(utxo);
+      // A peer can evict the transaction that spends the UTXO between two questions, so we ask the first one again.
+      const isSound = (await isKnown()) || (await chain.mempoolSpends([utxo])).length > 0 || (await isKnown());
       (isSound ? this.#verified : wrong).push(utxo);
     }
     // A block that only one of us has seen may have created or spent the UTXO.
@@ -63,9 +66,11 @@ export class SuspectUtxos {
     return true;
   }
 
-  keepOnly(claims: Round['claims']): void {
+  /** Call this before each round. A UTXO is compared anew in each block, so that no mistake about it lasts. */
+  begin({ claims, height }: Round): void {
+    if (height !== this.#height) [this.#height, this.#wrong] = [height, []];
     for (const key of this.#byClaim.keys()) if (!claims.has(key)) this.#byClaim.delete(key);
-    if (claims.size === 0) [this.#wrong, this.#verified] = [[], []];
+    if (claims.size === 0) this.#verified = [];
   }
 
   /**

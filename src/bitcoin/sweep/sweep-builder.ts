@@ -123,6 +123,7 @@ export class SweepBuilder {
     for (const avoid of job.suspects ?? []) {
       try {
         const built = this.#funded(job, feeratePerKw, replaced, kept, avoid);
+        this.check(job, feeratePerKw, built, kept);
         if (built.feeSat <= job.budgetSat) return built;
       } catch (error) {
         if (!(error instanceof WalletError)) throw error;

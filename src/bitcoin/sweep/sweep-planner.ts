@@ -160,7 +160,7 @@ export class SweepPlanner {
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
     this.#divideBroken(claims);
-    this.suspects.keepOnly(claims);
+    this.suspects.begin(requested);
     this.#options.emptyCloses?.advanceTo(height);
     book.settle((key, sweep) => isWanted(key, sweep, requested), height);
     const round = (this.#round = { ...requested, unaffordable: supply?.unaffordableAnchors(requested) });

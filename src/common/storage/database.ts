@@ -50,7 +50,7 @@ export interface Database {
   /** Runs a component's pending migrations. New migrations may only be appended to the list. */
   migrate(component: string, migrations: readonly Migration[]): void;
   /** See `ChecksummedDatabase.checkRow`. */
-  checkRow?(table: string, key: SqlParameter): void;
+  checkRow?(table: string, ...key: readonly SqlParameter[]): void;
   /** Closes the database permanently, and rolls back any open transaction. Calling `close` again does nothing. */
   close(): void;
 }

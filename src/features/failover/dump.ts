@@ -17,11 +17,14 @@ interface SchemaEntry {
   readonly sql: string;
 }
 
-/** Yields the dump in chunks. The database must not change meanwhile. The dump lacks the rows of emptied tables. */
-export function* dump(database: Database, isEmptied: (table: string) => boolean = () => false): Generator<Uint8Array> {
+/** Returns the statements to use in place of a table's own rows, if any. */
+type OtherRows = (table: string) => Iterable<Statement> | undefined;
+
+/** Yields the dump in chunks. The database must not change meanwhile. */
+export function* dump(database: Database, otherRows: OtherRows = () => undefined): Generator<Uint8Array> {
   let chunk: Statement[] = [];
   let bytes = 0;
-  for (const statement of statementsOf(database, isEmptied)) {
+  for (const statement of statementsOf(database, otherRows)) {
     chunk.push(statement);
     for (const value of statement.parameters) bytes += (value as { length?: number } | null)?.length ?? 0;
     if (chunk.length < CHUNK_ROWS && bytes < CHUNK_BYTES) continue;
@@ -46,13 +49,13 @@ export async function digestOf(database: Database, signal?: AbortSignal): Promis
   return digest;
 }
 
-function* statementsOf(database: Database, isEmptied: (table: string) => boolean): Generator<Statement> {
+function* statementsOf(database: Database, otherRows: OtherRows): Generator<Statement> {
   const all = database.all<SchemaEntry>('SELECT type, name, sql FROM sqlite_schema WHERE sql NOT NULL ORDER BY rowid');
   const entries = all.filter(({ name }) => !name.startsWith('sqlite_') && !OWN_TABLES.includes(name));
   const script = (sql: string): Statement => ({ sql, parameters: [], outcome: 'script' });
   for (const table of entries.filter(({ type }) => type === 'table')) {
     yield script(table.sql);
-    if (!isEmptied(table.name)) yield* rowsOf(database, table);
+    yield* otherRows(table.name) ?? rowsOf(database, table);
   }
   // SQLite keeps the counters of AUTOINCREMENT in this table, and has filled it by now.
   if (all.some(({ name }) => name === 'sqlite_sequence')) {

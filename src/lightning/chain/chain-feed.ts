@@ -235,12 +235,17 @@ export class ChainFeed {
         confirmed.add(channel);
       }
     }
+    const missed = new Map(this.missed.all().map((each) => [each.channelIndex, each]));
     for (const channel of channels) {
-      if (!confirmed.has(channel) && !isBuried) this.#deepen(channel, height, turn);
+      // Depth would make final what the channel wrongly believes: a close that is undone, or that it is unfunded.
+      const { hasMissedReorg } = missed.get(channel.index) ?? {};
+      if (hasMissedReorg === true) continue;
+      const mayBeFunded = missed.has(channel.index) && channel.data.confirmation === undefined;
+      if (!confirmed.has(channel) && !isBuried && !mayBeFunded) this.#deepen(channel, height, turn);
       const transactions = watch.relevantTo(channel);
       if (transactions === undefined && !isConcerned(channel)) continue;
-      const missed = this.isMissed() ? ({ wasMissed: true } as const) : {};
-      notify(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...missed }, turn);
+      const lateness = this.isMissed() ? ({ wasMissed: true } as const) : {};
+      notify(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...lateness }, turn);
     }
   }
 

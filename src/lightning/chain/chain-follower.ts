@@ -75,6 +75,7 @@ export class ChainFollower {
     // On the first start, we begin at the current tip. Older blocks cannot concern us, since the wallet has not handed
     // out any address yet.
     const from = await dispatcher.inTurn(() => feed.startAt(tip));
+    await this.#rescan.undoMissedReorgs();
     if (this.#isStopped) return;
     await new Promise<void>((resolve, reject) => {
       const end = (error: Error): void => {

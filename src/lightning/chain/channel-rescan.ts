@@ -11,11 +11,6 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { ChainFeed } from './chain-feed.ts';
 import type { Missed } from './missed-blocks.ts';
 
-/** A pruned bitcoind keeps at least this many blocks (`MIN_BLOCKS_TO_KEEP` in its source). */
-const KEPT_BLOCKS = 288;
-/** After a pruned block we skip this part of the way to the blocks that bitcoind must have, to find its oldest quickly. */
-const SKIPPED_PART = 16;
-
 export interface ChannelRescanOptions {
   readonly chain: Pick<Chain, 'follow' | 'unspentOutput'>;
   /** The same backend as `chain`, but its calls are retried until they succeed (see `persistentChain`). */
@@ -37,6 +32,16 @@ export class ChannelRescan {
     this.#inTurn = inTurn;
   }
 
+  /** Call this before the node catches up. New blocks could otherwise bury a close that a reorg has undone. */
+  async undoMissedReorgs(): Promise<void> {
+    const { feed, channels } = this.#options;
+    for (const missed of feed.missed.all().filter(({ hasMissedReorg }) => hasMissedReorg)) {
+      await this.#inTurn((turn) => feed.undo(this.#live([missed]), missed.height + 1, turn));
+      if (this.#isStopped) return;
+      if (!channels.isFrozen(missed.channelIndex)) feed.missed.undid(missed.channelIndex);
+    }
+  }
+
   /**
    * Call this once the node has caught up, and before a peer can update a channel that may already be closed. Resolves
    * with false if no channel needed it, or if the node stops.
@@ -45,11 +50,10 @@ export class ChannelRescan {
     const { feed, channels } = this.#options;
     const all = feed.missed.all();
     let prunedHeight = -1;
-    for (let height = Math.min(...all.map((each) => each.height)); height < feed.height;) {
-      const error = await this.#scan(all, height);
+    for (let height = Math.min(...all.map((each) => each.height)); height < feed.height; height = prunedHeight) {
+      const error = await this.#read(height, (event) => this.#take(all, event));
       if (error === undefined) break;
-      prunedHeight = error.height;
-      height = prunedHeight + Math.max(0, Math.floor((feed.height - KEPT_BLOCKS - prunedHeight) / SKIPPED_PART));
+      prunedHeight = await this.#lastPruned(error.height);
     }
     for (const { channelIndex, height } of all) {
       const channel = channels.get(channelIndex);
@@ -67,34 +71,43 @@ export class ChannelRescan {
   }
 
   /** Reads the blocks above `height`. Resolves with the error if one of them is pruned. */
-  async #scan(all: readonly Missed[], height: number): Promise<BlockPrunedError | undefined> {
+  async #read(height: number, take: (event: ChainEvent) => Promise<void>): Promise<BlockPrunedError | undefined> {
     const { chain, startChain, watchedScripts } = this.#options;
     const from = await startChain.blockAt(height);
     if (this.#isStopped) return undefined;
     return new Promise<BlockPrunedError | undefined>((resolve, reject) => {
       const done = (): void => resolve(undefined);
       const fail = (error: Error): void => (error instanceof BlockPrunedError ? resolve(error) : reject(error));
-      const take = (event: ChainEvent): Promise<void> => this.#take(all, event);
       const stop = chain.follow(from, take, fail, done, watchedScripts);
       this.#stop = () => [stop(), done()];
     }).finally(() => this.#stop());
   }
 
+  /** Finds the highest pruned block by bisection. */
+  async #lastPruned(knownHeight: number): Promise<number> {
+    let [pruned, kept] = [knownHeight, this.#options.feed.height + 1];
+    while (kept - pruned > 1) {
+      const middle = Math.floor((pruned + kept) / 2);
+      if ((await this.#read(middle - 1, async () => this.#stop())) === undefined) kept = middle;
+      else pruned = middle;
+    }
+    return pruned;
+  }
+
+  #live(some: readonly Missed[]): LiveChannel[] {
+    return some.flatMap(({ channelIndex }) => this.#options.channels.get(channelIndex) ?? []);
+  }
+
   async #take(all: readonly Missed[], event: ChainEvent): Promise<void> {
-    const { feed, channels } = this.#options;
+    const { feed } = this.#options;
     const { height } = event.block;
-    const live = (some: readonly Missed[]): LiveChannel[] =>
-      some.flatMap((each) => channels.get(each.channelIndex) ?? []);
     const behind = all.filter((each) => each.height < height);
-    const isGone = event.type === 'blockDisconnected';
-    const stale = behind.filter((each) => isGone || (each.hasMissedReorg && each.height === height - 1));
-    if (stale.length > 0) await this.#inTurn((turn) => feed.undo(live(stale), height, turn));
-    if (isGone) return;
+    if (event.type === 'blockDisconnected') return this.#inTurn((turn) => feed.undo(this.#live(behind), height, turn));
     await this.#inTurn((turn) => {
       // The node will pass a newer block to all channels, and would not undo it for them if it never saw that block.
       if (height > feed.height) return;
       const place = { height, isBuried: height < feed.height };
-      feed.tellChannels(live(behind), place, event.block.transactions.entries(), turn);
+      feed.tellChannels(this.#live(behind), place, event.block.transactions.entries(), turn);
     });
   }
 

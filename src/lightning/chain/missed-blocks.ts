@@ -61,6 +61,11 @@ export class MissedBlocks {
     this.#database.run('UPDATE missed_blocks SET height = ? WHERE height > ?', height, height);
   }
 
+  /** The channel has now forgotten the blocks that a reorg has replaced. */
+  undid(channelIndex: number): void {
+    this.#database.run('UPDATE missed_blocks SET has_missed_reorg = 0 WHERE channel_index = ?', channelIndex);
+  }
+
   remove(channelIndex: number): void {
     this.#database.run('DELETE FROM missed_blocks WHERE channel_index = ?', channelIndex);
   }

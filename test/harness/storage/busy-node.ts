@@ -115,6 +115,8 @@ export async function meshOf(zeroFee = false): Promise<BusyMesh> {
 export async function restart({ mesh, bob }: BusyMesh, ...statements: readonly string[]): Promise<void> {
   await mesh.outcome(bob.stop());
   for (const sql of statements) expect(bob.database.run(sql).changes, sql).toBe(1);
+  // These tests are about damage that no checksum corrects.
+  bob.database.run('DELETE FROM row_checksums WHERE rtrim(list, ?) IN (SELECT list FROM changed_rows)', '*');
   bob.start();
   await mesh.runFor(5_000);
 }

@@ -7,6 +7,7 @@ import type { Database } from '../../../src/common/storage/database.ts';
 import { PAGE_BYTES } from '../../../src/daemon/data-files.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
+import { NODE_CHECKSUMS } from '../../../src/features/all/node.ts';
 
 export const FILE_NAMES = ['runnel.db', 'runnel.db-wal', 'last-commit'] as const;
 export type FileName = (typeof FILE_NAMES)[number];
@@ -65,7 +66,7 @@ export class NodeOnFiles {
   async startAgain(): Promise<void> {
     const { self } = this;
     const { problems } = this.#mesh;
-    const { database, repaired } = openNodeDatabase(this.path, PAGE_BYTES);
+    const { database, repaired } = openNodeDatabase(this.path, PAGE_BYTES, NODE_CHECKSUMS);
     this.#database = this.#opened = database;
     this.#database = takeDatabase(database, self.nodeId, () => {});
     self.options = { database: this.#database, repaired };

@@ -3,22 +3,24 @@
  *
  * Invariants:
  * 1. A row and its checksum are written in one transaction, so `changed_rows` is empty after each commit of this class.
- * 2. A migration removes all checksums (see `applyMigrations`), so `check` must run before the migrations.
+ * 2. A migration removes all checksums (see `applyMigrations`), so all rows are checked before it.
  * 3. Checksums are written by ordinary statements, so a standby that replays the statements has them too.
  */
 import type { Logger } from '../../logging.ts';
-import { inSlices, type Steps } from '../../runtime/slices.ts';
+import { atOnce, inSlices, type Steps } from '../../runtime/slices.ts';
 import type { Tasks } from '../../runtime/tasks.ts';
 import { crcOf } from '../checksum.ts';
 import { reportDamage } from '../damaged-rows.ts';
-import { atomically, type Database, type Migration, type SqlParameter } from '../database.ts';
+import { atomically, StorageError, type Database, type Migration, type SqlParameter } from '../database.ts';
 import { hasTable } from '../last-commit.ts';
+import { isUpToDate } from '../migrations.ts';
 import { correct, isReported } from './correct-row.ts';
 import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, triggerNameOf, type ChecksumRules } from './covered-table.ts';
-import { causeOf, findDamage, findSuspects, suspectsAt } from './find-damage.ts';
+import { causeOf, ENTRY_ID, findDamage, findSuspects, suspectsAt } from './find-damage.ts';
 import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
 
-const CHECK_INTERVAL_MS = 60 * 60_000;
+/** The first check comes early, since the start has left out the lazy rows. */
+const [FIRST_CHECK_MS, CHECK_INTERVAL_MS] = [60_000, 60 * 60_000];
 const WRITES = /^\s*(?:INSERT|UPDATE|DELETE|REPLACE|WITH)\b/;
 
 export class ChecksummedDatabase implements Database {
@@ -28,6 +30,8 @@ export class ChecksummedDatabase implements Database {
   /** False until the database has the table `changed_rows`. */
   #isNoting: boolean;
   #isCovering = false;
+  /** The ids of the entries whose damage is known, and must not keep their rows from being written. */
+  readonly #uncorrected = new Set<string>();
 
   constructor(inner: Database, rules: ChecksumRules) {
     this.path = inner.path;
@@ -61,15 +65,30 @@ export class ChecksummedDatabase implements Database {
     atomically(this, () => this.#inner.execute(script));
   }
 
+  /**
+   * A transaction that has updated a damaged row fails once with `storage_constraint`, and the row is corrected. It may
+   * have acted on the wrong value, and would give that value a valid checksum.
+   */
   transaction<T>(work: () => T): T {
-    return this.#inner.transaction(() => {
-      const result = work();
-      if (this.#isNoting) this.#writeChecksums();
-      return result;
-    });
+    let suspects: string[] = [];
+    try {
+      return this.#inner.transaction(() => {
+        const result = work();
+        if (!this.#isNoting) return result;
+        const changed = this.#changed();
+        suspects = changed.suspects.filter((id) => !this.#uncorrected.has(id));
+        if (suspects.length > 0)
+          throw new StorageError('storage_constraint', 'a write was undone, since its row was damaged: try again');
+        this.#writeChecksums(changed.names);
+        return result;
+      });
+    } finally {
+      this.#repair(suspects);
+    }
   }
 
   migrate(component: string, migrations: readonly Migration[]): void {
+    if (!isUpToDate(this, component, migrations)) this.#checkBeforeLoss();
     this.#inner.migrate(component, migrations);
     if (this.#isCovering) this.cover();
   }
@@ -90,12 +109,13 @@ export class ChecksummedDatabase implements Database {
     const triggers = triggersOf(inner);
     if (triggers.length === 3 * wanted.size && triggers.filter((name) => wanted.has(name)).length === wanted.size)
       return;
+    this.#checkBeforeLoss();
     const tables = (this.#tables = new CoveredTables(inner, rules));
     const script = present.map((name) => tables.get(name).script).join('');
     inner.transaction(() => {
       dropChecksums(inner);
       inner.execute(CHECKSUM_TABLES + script);
-      this.#writeChecksums();
+      this.#writeChecksums(present);
     });
     this.#isNoting = true;
   }
@@ -107,37 +127,59 @@ export class ChecksummedDatabase implements Database {
 
   /** A disk can also damage a row while the node runs, which may be for months. */
   checkRegularly(tasks: Tasks, { schedule, logger }: { schedule: (run: () => void) => void; logger: Logger }): void {
-    tasks.repeat(CHECK_INTERVAL_MS, () =>
+    const check = (): Promise<void> =>
       inSlices(this.check({ withLazy: true }), schedule, tasks.signal).catch((error: unknown) => {
         if (!tasks.isStopped) logger.warn({ err: error }, 'could not compare the stored rows with their checksums');
-      }),
-    );
+      });
+    tasks.after(FIRST_CHECK_MS, () => void check().then(() => tasks.repeat(CHECK_INTERVAL_MS, check)));
   }
 
-  /** Like `check`, for one lazy row of a table whose key is one column. */
-  checkRow(name: string, key: SqlParameter): void {
+  /** Like `check`, for one lazy row. */
+  checkRow(name: string, ...key: readonly SqlParameter[]): void {
     if (this.#isCovering && !this.inTransaction) this.#repair(suspectsAt(this, this.#tables.get(name), key));
+  }
+
+  /** New checksums would hide the damage of a row that was not compared with its old one. */
+  #checkBeforeLoss(): void {
+    atOnce(this.check({ withLazy: true }));
   }
 
   #repair(suspects: readonly string[]): void {
     if (suspects.length === 0) return;
-    const reports = this.transaction(() =>
-      findDamage(this, this.#tables, suspects).flatMap((damage) => {
+    for (const id of suspects) this.#uncorrected.add(id);
+    const reports = this.#inner.transaction(() => {
+      const found = findDamage(this, this.#tables, suspects).flatMap((damage) => {
         const isCorrected = correct(this, damage);
+        if (isCorrected) this.#uncorrected.delete(damage.entry?.id ?? '');
         return isReported(this, damage, isCorrected) ? { damage, isCorrected } : [];
-      }),
-    );
+      });
+      this.#writeChecksums(this.#changed().names);
+      return found;
+    });
     for (const { damage, isCorrected } of reports) reportDamage(this, damage.id, causeOf(damage), isCorrected, true);
   }
 
-  #writeChecksums(): void {
+  /** Returns the tables that have changed, and the entries whose rows did not match them before their first update. */
+  #changed(): { names: string[]; suspects: string[] } {
+    const rows = this.all<{ name: string; id: string; old: Uint8Array | null; checksum: number | null }>(
+      `SELECT n.list AS name, n.old, c.checksum, ${ENTRY_ID} AS id
+         FROM (SELECT min(rowid), * FROM changed_rows GROUP BY list, k0_u64, k1_u64, k2_u64) n
+         LEFT JOIN row_checksums c ON n.old NOT NULL AND c.list IN (n.list, n.list || '${LAZY}')
+           AND (c.k0_u64, c.k1_u64, c.k2_u64) = (n.k0_u64, n.k1_u64, n.k2_u64)`,
+    );
+    return {
+      names: [...new Set(rows.map(({ name }) => name))],
+      suspects: rows.flatMap(({ id, old, checksum }) => (checksum === null || crcOf(old ?? '') === checksum ? [] : id)),
+    };
+  }
+
+  #writeChecksums(names: readonly string[]): void {
     const inner = this.#inner;
-    const names = namesOf(inner, 'SELECT DISTINCT list AS name FROM changed_rows');
     if (names.length === 0) return;
     const checksums = names.flatMap((name) => {
       const table = this.#tables.get(name);
       const sql = `SELECT c.note, ${table.isLazy} AS is_lazy, ${table.bytes} AS bytes
-        FROM (SELECT min(rowid) AS note, k0, k1, k2 FROM changed_rows WHERE list = '${name}' GROUP BY k0, k1, k2) c
+        FROM (SELECT min(rowid) AS note, k0_u64, k1_u64, k2_u64 FROM changed_rows WHERE list = '${name}' GROUP BY k0_u64, k1_u64, k2_u64) c
         CROSS JOIN ${name} t ON ${table.hasKeyOfEntry} WHERE ${table.isCovered()}`;
       return inner
         .all<{ note: number; is_lazy: number; bytes: Uint8Array | null }>(sql)
@@ -145,7 +187,7 @@ export class ChecksummedDatabase implements Database {
     });
     inner.run(`DELETE FROM row_checksums WHERE ${IS_NOTED}`);
     inner.run(
-      `INSERT INTO row_checksums SELECT list || (value ->> 1), k0, k1, k2, value ->> 2
+      `INSERT INTO row_checksums SELECT list || (value ->> 1), k0_u64, k1_u64, k2_u64, value ->> 2
          FROM json_each(?) CROSS JOIN changed_rows c ON c.rowid = value ->> 0`,
       JSON.stringify(checksums),
     );

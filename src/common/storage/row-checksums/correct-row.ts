@@ -7,7 +7,7 @@ import { ENTRY_ID, keyIn, type Damage } from './find-damage.ts';
 import { bytesOf, type Cell } from './flipped-bit.ts';
 
 /** A value is written in hex, since a flipped bit can make a text invalid UTF-8. */
-const literalOf = ({ type, bytes }: Cell): string => `CAST(x'${hexOf(bytes)}' AS ${type})`;
+const literalOf = ({ type, bytes }: Cell): string => (type === 'null' ? 'NULL' : `CAST(x'${hexOf(bytes)}' AS ${type})`);
 
 const hasKey = (table: CoveredTable, key: readonly Cell[]): string =>
   key.map((cell, place) => `t."${table.key[place]}" = ${literalOf(cell)}`).join(' AND ');
@@ -22,6 +22,7 @@ export function correct(database: Database, { row, entry, original }: Damage): b
   const place = original.findIndex((cell, at) => cell !== cells[at]);
   const cell = original[place];
   if (cell !== undefined) {
+    if (!table.isWritable(database)) return false;
     // The flip has fired no trigger, so its correction must fire none either.
     const sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ?";
     const triggers = database.all<{ name: string; sql: string }>(sql, table.name);

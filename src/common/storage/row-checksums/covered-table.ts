@@ -24,15 +24,18 @@ export type ChecksumRules = Readonly<Record<string, ChecksumRule>>;
 export const allRows = (...tables: readonly string[]): ChecksumRules =>
   Object.fromEntries(tables.map((table) => [table, {}]));
 
-/** `list` is the name of the row's table, and ends with `LAZY` if the startup check skips the row. */
+/**
+ * `list` is the name of the row's table, and ends with `LAZY` if the startup check skips the row. A key may be of any type,
+ * and its suffix only lets `Database` read all integers. `old` has the covered bytes of a row before an update.
+ */
 export const CHECKSUM_TABLES = `
   CREATE TABLE IF NOT EXISTS row_checksums (
-    list TEXT, k0 ANY, k1 ANY, k2 ANY, checksum INTEGER NOT NULL, PRIMARY KEY (list, k0, k1, k2)
+    list TEXT, k0_u64 ANY, k1_u64 ANY, k2_u64 ANY, checksum INTEGER NOT NULL, PRIMARY KEY (list, k0_u64, k1_u64, k2_u64)
   ) STRICT, WITHOUT ROWID;
-  CREATE TABLE IF NOT EXISTS changed_rows (list TEXT, k0 ANY, k1 ANY, k2 ANY) STRICT;`;
+  CREATE TABLE IF NOT EXISTS changed_rows (list TEXT, k0_u64 ANY, k1_u64 ANY, k2_u64 ANY, old BLOB) STRICT;`;
 export const LAZY = '*';
 /** Selects the entries of `row_checksums` whose rows have changed. */
-export const IS_NOTED = `(list, k0, k1, k2) IN (SELECT list || suffix.column1, k0, k1, k2
+export const IS_NOTED = `(list, k0_u64, k1_u64, k2_u64) IN (SELECT list || suffix.column1, k0_u64, k1_u64, k2_u64
   FROM changed_rows, (VALUES (''), ('${LAZY}')) suffix)`;
 const KEY_PLACES = [0, 1, 2] as const;
 
@@ -50,6 +53,7 @@ export class CoveredTable {
   readonly bytes: string;
   readonly hasKeyOfEntry: string;
   readonly #rule: ChecksumRule;
+  #isBroken = false;
 
   constructor(database: Database, name: string, rule: ChecksumRule) {
     this.name = name;
@@ -60,8 +64,18 @@ export class CoveredTable {
     const key = primary.length > 0 ? primary : namesOf(database, unique, name);
     if (key.length > KEY_PLACES.length) throw new TypeError(`the key of ${name} has too many columns for a checksum`);
     this.key = key.length > 0 ? key : ['rowid'];
-    this.bytes = `CAST(concat(${this.columns.map((column) => `t."${column}"`).join(", ',', ")}) AS BLOB)`;
-    this.hasKeyOfEntry = KEY_PLACES.map((place) => `${this.#keyAt(place, 't')} = c.k${place}`).join(' AND ');
+    this.bytes = this.#bytesOf('t');
+    this.hasKeyOfEntry = KEY_PLACES.map((place) => `${this.#keyAt(place, 't')} = c.k${place}_u64`).join(' AND ');
+  }
+
+  /**
+   * Returns false if a flipped bit has made the table disagree with its indexes. SQLite would fail a write, and that stops
+   * the node. The next start rebuilds such a file.
+   */
+  isWritable(database: Database): boolean {
+    const sql = `PRAGMA integrity_check("${this.name}")`;
+    this.#isBroken ||= database.get<{ integrity_check: string }>(sql)?.integrity_check !== 'ok';
+    return !this.#isBroken;
   }
 
   isCovered(row = 't'): string {
@@ -76,6 +90,10 @@ export class CoveredTable {
     return KEY_PLACES.map((place) => this.#keyAt(place, row)).join();
   }
 
+  #bytesOf(row: string): string {
+    return `CAST(concat(${this.columns.map((column) => `${row}."${column}"`).join(", ',', ")}) AS BLOB)`;
+  }
+
   #keyAt(place: number, row: string): string {
     return this.key[place] === undefined ? '0' : `${row}."${this.key[place]}"`;
   }
@@ -84,14 +102,15 @@ export class CoveredTable {
   get script(): string {
     const { name, columns } = this;
     const trigger = `CREATE TRIGGER ${triggerNameOf(name, this.#rule)}`;
-    const note = (row: string): string => `INSERT INTO changed_rows SELECT '${name}', ${this.keyOf(row)}`;
+    const note = (row: string, old = 'NULL'): string =>
+      `INSERT INTO changed_rows SELECT '${name}', ${this.keyOf(row)}, ${old}`;
     const valuesOf = (row: string): string => `(${columns.map((column) => `${row}."${column}"`).join()})`;
     const isChanged = this.#rule.columns ? ` AND ${valuesOf('OLD')} IS NOT ${valuesOf('NEW')}` : '';
     return `
       ${trigger} AFTER INSERT ON ${name} WHEN ${this.isCovered('NEW')} BEGIN ${note('NEW')}; END;
       ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')} BEGIN ${note('OLD')}; END;
       ${trigger}_update AFTER UPDATE ON ${name} WHEN (${this.isCovered('OLD')} OR ${this.isCovered('NEW')})${isChanged}
-        BEGIN ${note('NEW')}; ${note('OLD')} WHERE (${this.keyOf('OLD')}) <> (${this.keyOf('NEW')}); END;
+        BEGIN ${note('OLD', this.#bytesOf('OLD'))}; ${note('NEW')} WHERE (${this.keyOf('OLD')}) <> (${this.keyOf('NEW')}); END;
       ${note('t')} FROM ${name} t WHERE ${this.isCovered()};`;
   }
 }

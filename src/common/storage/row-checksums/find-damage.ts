@@ -4,15 +4,15 @@ import { crcOf } from '../checksum.ts';
 import type { RowId } from '../damaged-rows.ts';
 import type { Database, SqlParameter, SqlValue } from '../database.ts';
 import { LAZY, type CoveredTable, type CoveredTables } from './covered-table.ts';
-import { bytesOf, correctionOf, type Cell } from './flipped-bit.ts';
+import { bytesOf, cellsIn, correctionOf, selectionOf, type Cell } from './flipped-bit.ts';
 import { namesOf } from './triggers.ts';
 
 /** One step compares this many rows. */
 const BATCH = 64;
 /** Each row without a checksum is tried against at most this many checksums without a row. */
-const MAX_ORPHANS = 8;
+export const MAX_ORPHANS = 8;
 /** Identifies an entry of `row_checksums`, even if its key is no longer valid UTF-8. */
-export const ENTRY_ID = `concat_ws('/', hex(c.list), hex(c.k0), hex(c.k1), hex(c.k2))`;
+export const ENTRY_ID = `concat_ws('/', hex(c.list), hex(c.k0_u64), hex(c.k1_u64), hex(c.k2_u64))`;
 
 export interface Entry {
   readonly id: string;
@@ -38,7 +38,7 @@ export interface Damage {
 
 /** Selects entries with the bytes of their rows. The aliases make the database return keys of any size. */
 const comparison = (table: CoveredTable): string =>
-  `SELECT ${ENTRY_ID} AS id, c.k0 AS k0_sat, c.k1 AS k1_sat, c.k2 AS k2_sat, c.checksum, ${table.bytes} AS bytes
+  `SELECT ${ENTRY_ID} AS id, c.k0_u64 AS k0_sat, c.k1_u64 AS k1_sat, c.k2_u64 AS k2_sat, c.checksum, ${table.bytes} AS bytes
      FROM row_checksums c LEFT JOIN ${table.name} t ON ${table.hasKeyOfEntry} WHERE c.list = ?`;
 
 interface Compared extends Omit<Entry, 'list'>, Record<`k${0 | 1 | 2}_sat`, SqlValue> {
@@ -56,14 +56,14 @@ export function* findSuspects(database: Database, tables: CoveredTables, withLaz
   const lists = namesOf(database, 'SELECT DISTINCT list AS name FROM row_checksums');
   for (const name of names) {
     for (const list of (withLazy ? [name, name + LAZY] : [name]).filter((each) => lists.includes(each))) {
-      const [select, order] = [comparison(tables.get(name)), `ORDER BY c.k0, c.k1, c.k2 LIMIT ${BATCH}`];
+      const [select, order] = [comparison(tables.get(name)), `ORDER BY c.k0_u64, c.k1_u64, c.k2_u64 LIMIT ${BATCH}`];
       for (let rows = database.all<Compared>(`${select} ${order}`, list); ;) {
         suspects.push(...suspectsAmong(rows));
         const last = rows[BATCH - 1];
         if (last === undefined) break;
         yield;
         const after = [last.k0_sat, last.k1_sat, last.k2_sat];
-        rows = database.all(`${select} AND (c.k0, c.k1, c.k2) > (?, ?, ?) ${order}`, list, ...after);
+        rows = database.all(`${select} AND (c.k0_u64, c.k1_u64, c.k2_u64) > (?, ?, ?) ${order}`, list, ...after);
       }
     }
   }
@@ -73,9 +73,11 @@ export function* findSuspects(database: Database, tables: CoveredTables, withLaz
   return [...suspects, ...namesOf(database, unknown, JSON.stringify(known))];
 }
 
-/** Like `findSuspects`, for one lazy row of a table whose key is one column. */
-export const suspectsAt = (database: Database, table: CoveredTable, key: SqlParameter): string[] =>
-  suspectsAmong(database.all(`${comparison(table)} AND c.k0 = ?`, table.name + LAZY, key));
+/** Like `findSuspects`, for one lazy row. */
+export function suspectsAt(database: Database, table: CoveredTable, key: readonly SqlParameter[]): string[] {
+  const sql = `${comparison(table)}${key.map((_, place) => ` AND c.k${place}_u64 = ?`).join('')}`;
+  return suspectsAmong(database.all(sql, table.name + LAZY, ...key));
+}
 
 /** Compares the suspects again, since their rows may have been written meanwhile. */
 export function findDamage(database: Database, tables: CoveredTables, suspects: readonly string[]): Damage[] {
@@ -100,7 +102,7 @@ export function findDamage(database: Database, tables: CoveredTables, suspects: 
   // A flipped key leaves a row without an entry, and an entry that belongs to no row or to the wrong one.
   for (const table of left.size === 0 ? [] : covered) {
     // The unary plus takes the columns' affinity away, which would keep SQLite from using the primary key.
-    const entry = `SELECT 1 FROM row_checksums c WHERE ${isOf(table)} AND (c.k0, c.k1, c.k2) = (${table.keyOf('+t')})`;
+    const entry = `SELECT 1 FROM row_checksums c WHERE ${isOf(table)} AND (c.k0_u64, c.k1_u64, c.k2_u64) = (${table.keyOf('+t')})`;
     const from = `${table.name} t WHERE ${table.isCovered()} AND NOT EXISTS (${entry})`;
     for (const [, row] of rowsOf(database, table, "''", from)) {
       const damage = matched(row, [...left.values()].slice(0, MAX_ORPHANS)) ?? unmatched(row);
@@ -125,12 +127,9 @@ function rowsOf(
   ...parameters: readonly string[]
 ): [label: string, row: StoredRow][] {
   const columns = [...table.key, ...table.columns];
-  const cells = columns.map((column, at) => `typeof(t."${column}") AS t${at}, CAST(t."${column}" AS BLOB) AS b${at}`);
-  const sql = `SELECT ${label} AS label, ${cells.join()} FROM ${from}`;
+  const sql = `SELECT ${label} AS label, ${selectionOf(columns)} FROM ${from}`;
   return database.all<Record<string, SqlValue>>(sql, ...parameters).map((values) => {
-    const all = columns.map(
-      (_, at) => ({ type: values[`t${at}`], bytes: values[`b${at}`] ?? new Uint8Array() }) as Cell,
-    );
+    const all = cellsIn(values, columns.length);
     return [String(values.label), { table, key: all.slice(0, table.key.length), cells: all.slice(table.key.length) }];
   });
 }
@@ -145,12 +144,12 @@ function matched(row: StoredRow, entries: readonly Entry[]): Damage | undefined 
   return undefined;
 }
 
-function originalOf(cells: readonly Cell[], checksum: number): readonly Cell[] | undefined {
+export function originalOf(cells: readonly Cell[], checksum: number): readonly Cell[] | undefined {
   // If at most one bit of the checksum differs, the damage is in the entry.
   const difference = crcOf(bytesOf(cells)) ^ checksum;
   if ((difference & (difference - 1)) === 0) return cells;
   const correction = correctionOf(cells, checksum);
-  return correction && cells.map((cell, place) => (place === correction.place ? { ...cell, ...correction } : cell));
+  return correction && cells.with(correction.place, correction.cell);
 }
 
 /** Returns the key that the row has with these cells. A rowid is not among the cells. */

@@ -150,6 +150,7 @@ export const MOVES = [
     {
       table: maybe(table, 50),
       column: maybe(z.string(), 0),
+      isRunning: flag(35),
       draw: drawnBy(z.int().min(0), ({ random }) => random.below(1e6)),
     },
     40,

@@ -78,6 +78,7 @@ export class IdempotencyKeys {
   #find(key: IdempotencyKey): KeyRow | undefined {
     const added = this.#new.get(nameOf(key));
     if (added !== undefined) return { terms: added[0].terms, payment_hash: added[1] };
+    this.#database.checkRow?.('payment_keys', key.tokenId ?? OWNER, key.key);
     const sql = 'SELECT terms, payment_hash FROM payment_keys WHERE token_id = ? AND key = ?';
     return this.#database.get<KeyRow>(sql, key.tokenId ?? OWNER, key.key);
   }

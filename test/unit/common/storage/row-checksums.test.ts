@@ -106,6 +106,19 @@ describe('one flipped bit', () => {
     expect(reports).toEqual(['bills/0207: one bit was flipped']);
   });
 
+  it('is corrected before a write can give it a valid checksum', () => {
+    const { file, database, reports } = filled();
+    flip(file, 'utxos', 'amount_sat', '500001', "txid = 'aa'");
+    const write = () => database.run("UPDATE utxos SET note = 'new' WHERE txid = 'aa'");
+    expect(write).toThrow('its row was damaged');
+    write();
+    expect(reports).toEqual(['utxos/aa/0: one bit was flipped']);
+    expect(file.get("SELECT amount_sat, note FROM utxos WHERE txid = 'aa'")).toEqual({
+      amount_sat: 500_000n,
+      note: 'new',
+    });
+  });
+
   it('is corrected by statements that a standby with a sound copy can replay', () => {
     const log: Statement[] = [];
     class Leader extends RecordingDatabase {
@@ -132,6 +145,14 @@ describe('more damage', () => {
     for (let start = 0; start < 2; start++)
       expect(opened(file).reports).toEqual(['utxos/aa/0: it does not match its checksum']);
     expect(dump(file)).toEqual(damaged);
+  });
+
+  it('fails only the first write of its row', () => {
+    const { file, database, reports } = filled();
+    flip(file, 'utxos', 'amount_sat', '123', "txid = 'aa'");
+    const write = () => database.run("UPDATE utxos SET note = 'new' WHERE txid = 'aa'").changes;
+    expect(write).toThrow('its row was damaged');
+    expect([write(), reports]).toEqual([1, ['utxos/aa/0: it does not match its checksum']]);
   });
 
   it('to a key is reported as a missing row and a row without a checksum', () => {

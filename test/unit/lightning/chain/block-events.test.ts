@@ -7,6 +7,7 @@ import type { Turn } from '../../../../src/common/runtime/turn.ts';
 import { ChainFeed } from '../../../../src/lightning/chain/chain-feed.ts';
 import { rivalsAt, spliceAt } from '../../../../src/lightning/chain/splice-feed.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
+import { channelMigrations } from '../../../../src/lightning/channels/schema.ts';
 import {
   attemptOf,
   channelsOf,
@@ -53,6 +54,7 @@ function feedOf(all: LiveChannel[] = [], database = openDatabase({ path: ':memor
     channels: { ...channelsOf(all), dropped: [] as [number, object][] },
     streams: { all: vi.fn((): object[] => []), blockConnected: vi.fn(), revertTo: vi.fn() },
   };
+  database.migrate('channels', channelMigrations);
   const feed = new ChainFeed(fake(parts));
   function take(event: ChainEvent) {
     feed.handle(event, turn);

@@ -23,7 +23,7 @@ async function following(light?: object) {
       return Object.assign(backend, { give, fail, caughtUp }).stop;
     },
   };
-  const feed = { isIdle: true, startAt: () => {}, prepare: () => true, handle: vi.fn() };
+  const feed = { missed: { all: () => [] }, isIdle: true, startAt: () => {}, prepare: () => true, handle: vi.fn() };
   const inTurn = vi.fn(async (work: () => void, _options?: object) => work());
   const follower = new ChainFollower(fake({ chain, startChain: chain, clock, dispatcher: { inTurn }, feed }));
   const heard: string[] = [];

@@ -22,7 +22,7 @@ export class FaultyDisk {
     const { victim, mesh, note, rollback } = this.#world;
     const { database } = victim.self;
     if (this.#flip !== undefined || rollback.hasHappened) return;
-    await mesh.outcome(victim.self.stop());
+    if (move.isRunning !== true) await mesh.outcome(victim.self.stop());
     const flip = this.#draw(move);
     if (flip !== undefined) {
       const { where = '1', columns = [flip.column] } = RECORDS[flip.table] ?? { where: '0' };
@@ -31,13 +31,23 @@ export class FaultyDisk {
       mesh.trace(() => `the disk of ${victim.name} flips ${flip.name}`);
       if (applyFlips(database, [flip]) > 0) this.#flip = flip;
     }
-    await victim.start().catch((error: unknown) => {
-      if (!victim.self.isUp) mesh.world.problem(`${victim.name} does not start with ${flip?.name}: ${String(error)}`);
-      throw error;
-    });
+    if (!victim.self.isUp)
+      await victim.start().catch((error: unknown) => {
+        if (!victim.self.isUp) mesh.world.problem(`${victim.name} does not start with ${flip?.name}: ${String(error)}`);
+        throw error;
+      });
     if (this.#flip === undefined) return;
     note('flipBit');
-    if (!this.hasDamagedRecord) this.#expectAlarm(this.#flip);
+    if (move.isRunning !== true && !this.hasDamagedRecord) this.#expectAlarm(this.#flip);
+  }
+
+  /**
+   * A flip in a running node may be overwritten before anything reads it. What is left of it must be found by the node's
+   * hourly check, which is run here before the verdict.
+   */
+  check(): void {
+    const { victim } = this.#world;
+    if (this.#flip !== undefined && victim.self.isUp) atOnce(victim.node.database.check({ withLazy: true }));
   }
 
   #draw({ draw, ...wanted }: Action<'flipBit'>): Flip | undefined {

@@ -54,6 +54,7 @@ export class Faults {
   async end(): Promise<void> {
     this.backend.catchUp();
     this.backend.acceptAll();
+    this.disk.check();
     await this.bug.afterBlock(true);
   }
 }

@@ -24,7 +24,7 @@ const CACHES = whole(`
   compaction
 `);
 
-/** These tell what has happened, and no decision about funds reads them. */
+/** These tell what has happened. docs/operating/backup.md names the limits that still read some of them. */
 const HISTORY = whole(`
   archive_outbox archived_gaps archived_invoices archived_orders archived_payments archived_sums archived_totals
   feed_archived feed_events feed_expiries webhook_deliveries webhooks inbox circuit_totals invoice_totals
@@ -36,7 +36,7 @@ const HISTORY = whole(`
 export const RECORDS: Readonly<Record<string, Records>> = {
   ...CACHES,
   ...HISTORY,
-  payments: { where: 'finished_ms NOT NULL' },
+  payments: { where: 'finished_ms NOT NULL AND token_id IS NULL' },
   payment_parts: { where: 'outcome NOT NULL' },
   circuits: { where: 'finished_ms NOT NULL' },
   invoices: { where: "state IN ('paid', 'expired', 'cancelled', 'lost')" },
