@@ -82,7 +82,7 @@ const ERROR_TEXTS: Readonly<Record<string, PeerText>> = {
   funding_replaced: peerText`a reorg has confirmed another attempt of the funding transaction`,
   funding_spent: peerText`the funding output was spent without a mutual close`,
   funding_unavailable: peerText`this node cannot go on with the opening`,
-  htlc_timed_out: peerText`the peer still holds HTLCs that have expired`,
+  htlc_timed_out: peerText`the peer still holds HTLCs that we offered and that have expired`,
   opening_timed_out: peerText`the peer did not go on with the opening in time`,
   wrong_funding: peerText`the funding output does not pay the agreed amount to the agreed script`,
 };

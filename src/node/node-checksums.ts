@@ -33,7 +33,7 @@ const CORE_CHECKSUMS: ChecksumRules = {
   payment_keys: { lazy: '1' },
   ...allRows('invoice_parts', 'payment_alternatives', 'offers', 'payouts', 'tips', 'tokens', 'allowances'),
   ...allRows('doubted_channels', 'contributions', 'forwarding_policies', 'older_fees', 'balance_steps'),
-  ...allRows('peers', 'peers_named', 'found_copies'),
+  ...allRows('peers', 'peers_named', 'found_copies', 'goods'),
   ...allRows('towers', 'tower_sessions', 'tower_session_channels', 'tower_cursors', 'tower_gaps'),
   ...allRows('signer_requests', 'signer_points'),
   streams: { columns: ['channel_index', 'role', 'channel', 'ended', 'token'] },

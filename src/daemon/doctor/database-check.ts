@@ -68,14 +68,6 @@ export function findingsOf(
         `restart the node, which repairs this, and repeat the check; ${CHECK_DISK}`,
       ),
     ];
-  if (!Object.entries(NODE_MIGRATIONS).every(([component, list]) => isUpToDate(database, component, list)))
-    return [
-      warning(
-        `${DATABASE_FILE} is intact, but its rows were written by an earlier version of Runnel, and were not checked`,
-        'start the node once with this version, and repeat the check',
-      ),
-    ];
-
   const damaged = new Map<string, DamagedRow>();
   const stop = onDamagedRow(database, (row) => {
     // A reader may reject a row that the node will correct before it reads it.
@@ -85,6 +77,19 @@ export function findingsOf(
   let done = 0;
   try {
     compareChecksums(database);
+    // The node corrects such a row before it looks at its migrations.
+    const isCorrectable = [...damaged.values()].some(({ table, isCorrected }) => isCorrected && table === 'migrations');
+    if (
+      !isCorrectable &&
+      !Object.entries(NODE_MIGRATIONS).every(([component, list]) => isUpToDate(database, component, list))
+    )
+      return [
+        warning(
+          `${DATABASE_FILE} is intact, but its rows were written by an earlier version of Runnel, and were not checked`,
+          'start the node once with this version, and repeat the check',
+        ),
+      ];
+
     for (const { rows } of checkTables(database, {}, () => {}, { readers: ROW_CHECKS, withIndexes: false }))
       onProgress(Math.min((done += rows), total), total);
   } finally {

@@ -34,7 +34,8 @@ export const channelRows = new RowReader<ChannelRow, ChannelSnapshot>({
     if (row.checksum !== null && row.checksum !== checksumOf(hashState(row.row)))
       throw new InvalidValue('it does not match its checksum');
     const htlcs = new HtlcStore(database);
-    if (!htlcs.areIntact(row.channel_index)) throw new InvalidValue('one of its HTLCs does not match its checksum');
+    if (!htlcs.areIntact(row.channel_index, { afterCorrection: row.ended === 1 }))
+      throw new InvalidValue('one of its HTLCs does not match its checksum');
     const snapshot = snapshotOf(row, htlcs);
     if (snapshot.data.channelIndex !== row.channel_index) throw new InvalidValue('it has the index of another channel');
     return snapshot;

@@ -6,6 +6,7 @@ import type { OutputHtlc } from '../../../machines/onchain/output.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import { toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
 import { ColumnsChecksum } from '../../common/storage/checksum.ts';
+import { readRow, unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database, type SqlParameter } from '../../common/storage/database.ts';
 import { outputHtlcOf, PastHtlcs, type PastHtlcRow } from './past-htlcs.ts';
 
@@ -23,7 +24,7 @@ interface HtlcRecord {
   readonly attribution: Uint8Array | null;
 }
 
-type PendingRow = Omit<PastHtlcRow, 'last_commitment'>;
+type PendingRow = Omit<PastHtlcRow, 'last_commitment'> & { readonly checksum: number | null };
 
 /** The peer's signatures cover neither fractions of a satoshi, nor the payment hash of a dust HTLC. */
 const CHECKSUM = new ColumnsChecksum(['id_u64', 'amount_msat', 'payment_hash', 'cltv_expiry', 'first_commitment']);
@@ -68,30 +69,35 @@ export class HtlcStore {
     const sql = `SELECT * FROM htlcs JOIN htlc_onions USING (channel_index, direction, id_u64)
       LEFT JOIN htlc_attributions USING (channel_index, direction, id_u64)
       WHERE channel_index = ? ORDER BY direction, id_u64`;
-    return this.#database.all<HtlcRecord>(sql, channelIndex).map((row) => ({
-      details: {
-        direction: row.direction,
-        id: row.id_u64,
-        amountMsat: row.amount_msat,
-        paymentHash: row.payment_hash,
-        cltvExpiry: row.cltv_expiry,
-        onionRoutingPacket: row.onion,
-        ...(row.path_key && { pathKey: row.path_key }),
-        ...(row.extra_fee_msat !== null && { extraFeeMsat: row.extra_fee_msat }),
-      },
-      state: row.state,
-      removal: removalOf(row),
-    }));
+    return this.#database
+      .all<HtlcRecord & PendingRow>(sql, channelIndex)
+      .map((row) => this.#corrected(row))
+      .map((row) => ({
+        details: {
+          direction: row.direction,
+          id: row.id_u64,
+          amountMsat: row.amount_msat,
+          paymentHash: row.payment_hash,
+          cltvExpiry: row.cltv_expiry,
+          onionRoutingPacket: row.onion,
+          ...(row.path_key && { pathKey: row.path_key }),
+          ...(row.extra_fee_msat !== null && { extraFeeMsat: row.extra_fee_msat }),
+        },
+        state: row.state,
+        removal: removalOf(row),
+      }));
   }
 
   /** Returns whether a channel's HTLCs match their checksums, and pair up with its onions. */
-  areIntact(channelIndex: number): boolean {
+  areIntact(channelIndex: number, { afterCorrection = false } = {}): boolean {
     const sql = `SELECT htlcs.*, onion IS NOT NULL AS has_onion FROM htlcs
       LEFT JOIN htlc_onions USING (channel_index, direction, id_u64) WHERE channel_index = ?`;
-    type Row = PendingRow & Pick<HtlcRecord, 'state'> & { checksum: number | null; has_onion: number };
+    type Row = PendingRow & Pick<HtlcRecord, 'state'> & { has_onion: number };
     const rows = this.#database.all<Row>(sql, channelIndex);
     const isIntact = (row: Row): boolean =>
-      row.has_onion === 1 && row.state in htlcMachine.states && (row.checksum ?? CHECKSUM.of(row)) === CHECKSUM.of(row);
+      row.has_onion === 1 &&
+      row.state in htlcMachine.states &&
+      (afterCorrection ? this.#verified(row) !== undefined : (row.checksum ?? CHECKSUM.of(row)) === CHECKSUM.of(row));
     const onions = this.#database.all('SELECT 1 FROM htlc_onions WHERE channel_index = ?', channelIndex);
     return rows.every(isIntact) && onions.length === rows.length;
   }
@@ -150,7 +156,20 @@ export class HtlcStore {
   past(channelIndex: number, commitmentNumber: number, missingSats: readonly Sat[] = []): OutputHtlc[] {
     const sql = `SELECT * FROM htlcs WHERE channel_index = ? AND first_commitment <= ? AND state NOT IN (${UNSIGNED})`;
     const pending = this.#database.all<PendingRow>(sql, channelIndex, commitmentNumber);
-    return [...this.#past.of(channelIndex, commitmentNumber, missingSats), ...pending.map(outputHtlcOf)];
+    return [
+      ...this.#past.of(channelIndex, commitmentNumber, missingSats),
+      ...pending.map((row) => outputHtlcOf(this.#corrected(row))),
+    ];
+  }
+
+  /** A bit may flip after the start has checked the row. A past HTLC must not get a valid checksum for the wrong value. */
+  #corrected<Row extends PendingRow>(row: Row): Row {
+    return this.#verified(row) ?? row;
+  }
+
+  #verified<Row extends PendingRow>(row: Row): Row | undefined {
+    const id = ['htlcs', row.channel_index, row.id_u64] as const;
+    return unlessDamaged(() => readRow(this.#database, id, () => CHECKSUM.verified(this.#database, id, row)));
   }
 
   /**
@@ -214,7 +233,7 @@ export class HtlcStore {
   #end({ remoteCommitmentNumber, remote }: ChannelData, run: readonly SqlParameter[]): void {
     const sql = `SELECT * FROM htlcs WHERE amount_msat >= ? AND state NOT IN (${UNSIGNED}) AND ${IN_RUN}`;
     for (const row of this.#database.all<PendingRow>(sql, toMsat(remote?.dustLimitSatoshis ?? 0n), ...run))
-      this.#past.add({ last_commitment: remoteCommitmentNumber, ...row });
+      this.#past.add({ last_commitment: remoteCommitmentNumber, ...this.#corrected(row) });
     for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
       this.#database.run(`DELETE FROM ${table} WHERE ${IN_RUN}`, ...run);
   }

@@ -161,7 +161,7 @@ describe('a peer that does not read', () => {
   });
 });
 
-it('a query that cannot be answered gets a warning, however much there is to say, and the next one its answer', async () => {
+it('a query that cannot be answered gets a warning without our own error, and the next one its answer', async () => {
   answers = () => {
     throw new Error('é'.repeat(70_000));
   };
@@ -170,7 +170,8 @@ it('a query that cannot be answered gets a warning, however much there is to say
   answers = () => [update(scid(1), alice, bob)];
   partner.take(channelQuery);
   await pass();
-  expect(sent()).toMatchObject([{ type: 'warning', data: new Uint8Array(1_000).fill(63) }, { type: 'channel_update' }]);
+  const data = new TextEncoder().encode('the query could not be answered: try again later');
+  expect(sent()).toMatchObject([{ type: 'warning', data }, { type: 'channel_update' }]);
 });
 
 it('a peer is not told what some nodes hang up on, neither with a flush nor as an answer', async () => {

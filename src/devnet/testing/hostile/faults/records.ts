@@ -28,7 +28,7 @@ const CACHES = whole(`
 const HISTORY = whole(`
   archive_outbox archived_gaps archived_invoices archived_orders archived_payments archived_sums archived_totals
   feed_archived feed_events feed_expiries webhook_deliveries webhooks inbox circuit_totals invoice_totals
-  payment_totals purchase_totals index_counters sqlite_sequence goods sales sale_sources purchases
+  payment_totals purchase_totals index_counters sqlite_sequence sales sale_sources purchases
   purchase_challenges orders requested_invoices invoice_channels labels wallet_labels noted_shares nwc_transactions
   success_actions payment_part_hashes onions_seen
 `);
