@@ -144,12 +144,15 @@ export const MOVES = [
   move('reorg', { depth: oneOf<number>(1, 2, 3, 3, 4), peer, which: maybe(which, 40), isDown: flag(40) }, 3),
   move('restart', { effect: maybe(whole(1, 24), 60) }, 3),
   move('rollback', { states: mostly(whole(1, 12), 1, 1, 2, 3), offline: maybe(peer, 60) }, 14, 'old database'),
-  // The victim's own faults. Without a `table`, all are equally likely. `draw` decides the column, the row and the bit.
+  // The victim's own faults. `draw` decides the row and the bit, and the `table` or `column` unless the node has that.
   move(
     'flipBit',
     {
       table: maybe(table, 50),
-      column: maybe(z.string(), 0),
+      column: maybe(
+        drawnBy(z.string(), () => 'amount_sat'),
+        25,
+      ),
       isRunning: flag(35),
       draw: drawnBy(z.int().min(0), ({ random }) => random.below(1e6)),
     },
