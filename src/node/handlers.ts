@@ -219,6 +219,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
     ],
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing was written or sent');
+      parts.database.checkAfter(error);
       for (const channelIndex of channels.takeReloaded())
         dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
       onchainResolver.update();

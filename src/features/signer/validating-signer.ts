@@ -254,7 +254,7 @@ export class ValidatingSigner {
       },
     };
     this.#handler = new RequestHandler(this.context, parts);
-    this.#wire();
+    this.#wire(database);
     database.cover();
     database.checkRegularly(this.#tasks, options);
   }
@@ -371,7 +371,7 @@ export class ValidatingSigner {
       this.#dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
   }
 
-  #wire(): void {
+  #wire(database: ChecksummedDatabase): void {
     const { channels, ledger, driver, store } = this.context;
     const { logger, onFatal } = this.#options;
     const world: Partial<ChannelEffectHandlers> = {
@@ -407,6 +407,7 @@ export class ValidatingSigner {
       others: [this.feed],
       onDiscarded: (error) => {
         logger.error({ err: error }, 'a turn was discarded: nothing was written or signed');
+        database.checkAfter(error);
         this.#restore(channels.takeReloaded());
         if (error instanceof StorageError && error.endsTransaction) onFatal(error);
       },

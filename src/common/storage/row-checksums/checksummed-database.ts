@@ -134,6 +134,11 @@ export class ChecksummedDatabase implements Database {
     tasks.after(FIRST_CHECK_MS, () => void check().then(() => tasks.repeat(CHECK_INTERVAL_MS, check)));
   }
 
+  /** A damaged row may be why a turn was discarded, and would make its retry fail too. */
+  checkAfter(error: unknown): void {
+    if (!(error instanceof StorageError)) atOnce(this.check());
+  }
+
   /** Like `check`, for one lazy row. */
   checkRow(name: string, ...key: readonly SqlParameter[]): void {
     if (this.#isCovering && !this.inTransaction) this.#repair(suspectsAt(this, this.#tables.get(name), key));
