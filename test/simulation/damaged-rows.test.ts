@@ -48,7 +48,11 @@ describe('a damaged record', () => {
     const advice = expect.stringContaining('ask the payee');
     expect(findingsOf(bob.database, () => {})).toEqual([
       { status: 'failed', message: `${skippedRows[0]}: the route of one of its parts cannot be decoded`, advice },
-      { status: 'warning', message: '1 row will stay damaged', advice: expect.stringContaining('--accept-damage') },
+      {
+        status: 'warning',
+        message: 'the node cannot repair the 1 row above',
+        advice: expect.stringContaining('--accept-damage'),
+      },
     ]);
 
     await busy.archive();

@@ -110,7 +110,10 @@ export function findingsOf(
   const count = counted(names.length, 'row');
   const next = accept
     ? warning(`you have accepted the damage of ${count}`, 'restart the node to clear its alarms')
-    : warning(`${count} will stay damaged`, 'once you have followed the advice, run `runnel doctor --accept-damage`');
+    : warning(
+        `the node cannot repair the ${count} above`,
+        'once you have followed the advice, run `runnel doctor --accept-damage`',
+      );
   return [...findings, next];
 }
 

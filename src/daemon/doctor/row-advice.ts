@@ -3,7 +3,7 @@
 const RECORD = 'nothing needs doing: lists and totals leave the row out, and say so';
 const CACHE = 'nothing needs doing: the node works without the row';
 const WALLET =
-  'compare `runnel utxos` with a block explorer; if funds are missing, a restore from the seed finds them (docs/operating/backup.md); with a validating signer, never give the node the seed: `runnel signer status` shows the true balance';
+  'compare `runnel utxos` with a block explorer, and run `runnel freezeutxo` for a UTXO that is wrong; if funds are missing, a restore from the seed finds them (docs/operating/backup.md); with a validating signer, never give the node the seed: `runnel signer status` shows the true balance';
 
 const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
   [

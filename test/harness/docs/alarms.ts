@@ -197,7 +197,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   rows_damaged: {
     topic: 'Backups',
     meaning:
-      'Stored rows are damaged. The node has skipped each of them, or has corrected it by its checksum. The alarm is mild if only records or caches were skipped.',
+      'Stored rows are damaged. The alarm says of each whether the node has corrected it by its checksum, has skipped it, or has only found the damage and uses the row as it is. The alarm is mild if only records or caches were skipped.',
     see: '[damaged rows](../operating/backup.md#damaged-rows)',
   },
   penalty_incomplete: {

@@ -16,12 +16,20 @@ import { hasTable } from '../last-commit.ts';
 import { isUpToDate } from '../migrations.ts';
 import { correct, isReported } from './correct-row.ts';
 import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, triggerNameOf, type ChecksumRules } from './covered-table.ts';
-import { causeOf, ENTRY_ID, findDamage, findSuspects, suspectsAt } from './find-damage.ts';
+import { causeOf, ENTRY_ID, findDamage, findSuspects, orphansOf, suspectsAt } from './find-damage.ts';
 import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
 
 /** The first check comes early, since the start has left out the lazy rows. */
 const [FIRST_CHECK_MS, CHECK_INTERVAL_MS] = [60_000, 60 * 60_000];
+const UPDATED = /^\s*UPDATE (?:OR \w+ )?(\w+)/;
 const WRITES = /^\s*(?:INSERT|UPDATE|DELETE|REPLACE|WITH)\b/;
+
+interface Changes {
+  /** The tables that have changed. */
+  readonly names: readonly string[];
+  /** The rows that did not match their entries before their first update. `note` is a rowid of `changed_rows`. */
+  readonly damaged: readonly { readonly note: number; readonly id: string; readonly difference: number }[];
+}
 
 export class ChecksummedDatabase implements Database {
   readonly path: string;
@@ -30,6 +38,8 @@ export class ChecksummedDatabase implements Database {
   /** False until the database has the table `changed_rows`. */
   #isNoting: boolean;
   #isCovering = false;
+  /** An update in the open transaction has found no row in these tables, perhaps because a key is damaged. */
+  readonly #missed = new Set<string>();
   /** The ids of the entries whose damage is known, and must not keep their rows from being written. */
   readonly #uncorrected = new Set<string>();
 
@@ -57,8 +67,12 @@ export class ChecksummedDatabase implements Database {
   }
 
   run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number } {
-    if (this.inTransaction || !WRITES.test(sql)) return this.#inner.run(sql, ...parameters);
-    return this.transaction(() => this.#inner.run(sql, ...parameters));
+    if (!this.inTransaction && WRITES.test(sql)) return this.transaction(() => this.run(sql, ...parameters));
+    const result = this.#inner.run(sql, ...parameters);
+    const table = result.changes === 0 ? UPDATED.exec(sql)?.[1] : undefined;
+    // Only the unfinished rows of a table are few enough to look through at each such update.
+    if (table !== undefined && this.#tables.rules[table]?.where !== undefined) this.#missed.add(table);
+    return result;
   }
 
   execute(script: string): void {
@@ -76,13 +90,17 @@ export class ChecksummedDatabase implements Database {
         const result = work();
         if (!this.#isNoting) return result;
         const changed = this.#changed();
-        suspects = changed.suspects.filter((id) => !this.#uncorrected.has(id));
+        suspects = [
+          ...changed.damaged.map(({ id }) => id),
+          ...[...this.#missed].flatMap((name) => orphansOf(this, this.#tables.get(name))),
+        ].filter((id) => !this.#uncorrected.has(id));
         if (suspects.length > 0)
           throw new StorageError('storage_constraint', 'a write was undone, since its row was damaged: try again');
-        this.#writeChecksums(changed.names);
+        this.#writeChecksums(changed);
         return result;
       });
     } finally {
+      this.#missed.clear();
       this.#repair(suspects);
     }
   }
@@ -115,7 +133,7 @@ export class ChecksummedDatabase implements Database {
     inner.transaction(() => {
       dropChecksums(inner);
       inner.execute(CHECKSUM_TABLES + script);
-      this.#writeChecksums(present);
+      this.#writeChecksums({ names: present, damaged: [] });
     });
     this.#isNoting = true;
   }
@@ -158,27 +176,29 @@ export class ChecksummedDatabase implements Database {
         if (isCorrected) this.#uncorrected.delete(damage.entry?.id ?? '');
         return isReported(this, damage, isCorrected) ? { damage, isCorrected } : [];
       });
-      this.#writeChecksums(this.#changed().names);
+      this.#writeChecksums(this.#changed());
       return found;
     });
     for (const { damage, isCorrected } of reports) reportDamage(this, damage.id, causeOf(damage), isCorrected, true);
   }
 
-  /** Returns the tables that have changed, and the entries whose rows did not match them before their first update. */
-  #changed(): { names: string[]; suspects: string[] } {
-    const rows = this.all<{ name: string; id: string; old: Uint8Array | null; checksum: number | null }>(
-      `SELECT n.list AS name, n.old, c.checksum, ${ENTRY_ID} AS id
-         FROM (SELECT min(rowid), * FROM changed_rows GROUP BY list, k0_u64, k1_u64, k2_u64) n
+  #changed(): Changes {
+    const rows = this.all<{ name: string; note: number; id: string; old: Uint8Array | null; checksum: number | null }>(
+      `SELECT n.list AS name, n.note, n.old, c.checksum, ${ENTRY_ID} AS id
+         FROM (SELECT min(rowid) AS note, * FROM changed_rows GROUP BY list, k0_u64, k1_u64, k2_u64) n
          LEFT JOIN row_checksums c ON n.old NOT NULL AND c.list IN (n.list, n.list || '${LAZY}')
            AND (c.k0_u64, c.k1_u64, c.k2_u64) = (n.k0_u64, n.k1_u64, n.k2_u64)`,
     );
-    return {
-      names: [...new Set(rows.map(({ name }) => name))],
-      suspects: rows.flatMap(({ id, old, checksum }) => (checksum === null || crcOf(old ?? '') === checksum ? [] : id)),
-    };
+    const damaged = rows.flatMap(({ note, id, old, checksum }) => {
+      const difference = checksum === null ? 0 : crcOf(old ?? '') ^ checksum;
+      return difference === 0 ? [] : { note, id, difference };
+    });
+    return { names: [...new Set(rows.map(({ name }) => name))], damaged };
   }
 
-  #writeChecksums(names: readonly string[]): void {
+  #writeChecksums({ names, damaged }: Changes): void {
+    // A row that could not be corrected goes on failing its checksum, since a write may have left its damage in place.
+    const differences = new Map(damaged.map(({ note, difference }) => [note, difference]));
     const inner = this.#inner;
     if (names.length === 0) return;
     const checksums = names.flatMap((name) => {
@@ -188,7 +208,11 @@ export class ChecksummedDatabase implements Database {
         CROSS JOIN ${name} t ON ${table.hasKeyOfEntry} WHERE ${table.isCovered()}`;
       return inner
         .all<{ note: number; is_lazy: number; bytes: Uint8Array | null }>(sql)
-        .map(({ note, is_lazy: isLazy, bytes }) => [note, isLazy ? LAZY : '', crcOf(bytes ?? '')]);
+        .map(({ note, is_lazy: isLazy, bytes }) => [
+          note,
+          isLazy ? LAZY : '',
+          crcOf(bytes ?? '') ^ (differences.get(note) ?? 0),
+        ]);
     });
     inner.run(`DELETE FROM row_checksums WHERE ${IS_NOTED}`);
     inner.run(

@@ -3,7 +3,7 @@ import type { Steps } from '../../runtime/slices.ts';
 import { crcOf } from '../checksum.ts';
 import type { RowId } from '../damaged-rows.ts';
 import type { Database, SqlParameter, SqlValue } from '../database.ts';
-import { LAZY, type CoveredTable, type CoveredTables } from './covered-table.ts';
+import { IS_NOTED, LAZY, type CoveredTable, type CoveredTables } from './covered-table.ts';
 import { bytesOf, cellsIn, correctionOf, selectionOf, type Cell } from './flipped-bit.ts';
 import { namesOf } from './triggers.ts';
 
@@ -78,6 +78,14 @@ export function suspectsAt(database: Database, table: CoveredTable, key: readonl
   const sql = `${comparison(table)}${key.map((_, place) => ` AND c.k${place}_u64 = ?`).join('')}`;
   return suspectsAmong(database.all(sql, table.name + LAZY, ...key));
 }
+
+/** Returns the entries whose rows are gone although no write has removed them, apart from the lazy ones. */
+export const orphansOf = (database: Database, table: CoveredTable): string[] =>
+  namesOf(
+    database,
+    `SELECT ${ENTRY_ID} AS name FROM row_checksums c WHERE c.list = '${table.name}'
+       AND NOT EXISTS (SELECT 1 FROM ${table.name} t WHERE ${table.hasKeyOfEntry}) AND NOT ${IS_NOTED}`,
+  );
 
 /** Compares the suspects again, since their rows may have been written meanwhile. */
 export function findDamage(database: Database, tables: CoveredTables, suspects: readonly string[]): Damage[] {

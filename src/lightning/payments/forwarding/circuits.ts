@@ -59,6 +59,7 @@ export class Circuits {
   readonly #byIncoming = new Map<string, LiveCircuit>();
   readonly #byOutgoing = new Map<string, LiveCircuit>();
   readonly #touched = new Set<LiveCircuit>();
+  readonly #new = new WeakSet<LiveCircuit>();
   /**
    * The circuits that have asked a channel to offer an HTLC, and are waiting for its response. The channel is expected
    * to respond within the same turn.
@@ -111,6 +112,7 @@ export class Circuits {
     const lane = this.queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex, request.next.amountMsat);
     const circuit = newCircuit(request, outgoing, lane, clock.now());
     this.#byIncoming.set(circuit.key, circuit);
+    this.#new.add(circuit);
     if (outgoing.channel === undefined && this.held.wants(request.next)) this.#send(circuit, { type: 'hold' });
     else this.#admit(circuit, request.next, outgoing.channel);
   }
@@ -225,7 +227,7 @@ export class Circuits {
         circuit.finishedAtMs ??= clock.now();
         this.#forget(circuit);
       }
-      if (actor.isChanged) store.save(storedCircuit(circuit));
+      if (actor.isChanged) store.save(storedCircuit(circuit), this.#new.delete(circuit));
       actor.markSaved();
     }
     this.#touched.clear();

@@ -123,7 +123,10 @@ export class CircuitStore {
     return circuitRows.ifSound(this.#database, row);
   }
 
-  save({ state, data, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs }: StoredCircuit): void {
+  save(
+    { state, data, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs }: StoredCircuit,
+    isNew = false,
+  ): void {
     const { incoming, outgoing, paymentHash, paymentPreimage, failure } = data;
     const progressAndKey = [
       state,
@@ -140,14 +143,16 @@ export class CircuitStore {
     // Fast path: update an existing row whose outgoing channel is unchanged. The outgoing amount is assumed to be
     // unchanged too. This statement does not assign `outgoing_channel`, because even assigning the same value would
     // make SQLite rewrite an index page.
-    const { changes } = this.#database.run(
-      `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
+    const isUpdated =
+      !isNew &&
+      this.#database.run(
+        `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
          shared_secret = ?, onion_hash = ?
          WHERE incoming_channel = ? AND incoming_htlc_u64 = ? AND outgoing_channel IS ?`,
-      ...progressAndKey,
-      outgoing.channelIndex,
-    );
-    if (changes > 0) return;
+        ...progressAndKey,
+        outgoing.channelIndex,
+      ).changes > 0;
+    if (isUpdated) return;
     this.#database.run(
       `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, shared_secret, onion_hash,
          incoming_channel, incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64,

@@ -119,6 +119,14 @@ describe('one flipped bit', () => {
     });
   });
 
+  it('is corrected in a key before an update can miss its row', () => {
+    const { file, database, reports } = filled();
+    flip(file, 'bills', 'hash', "x'0101'", "state = 'held'");
+    const write = () => database.run("UPDATE bills SET state = 'paid' WHERE hash = x'0100'").changes;
+    expect(write).toThrow('its row was damaged');
+    expect([write(), reports]).toEqual([1, ['bills/0100: one bit was flipped']]);
+  });
+
   it('is corrected by statements that a standby with a sound copy can replay', () => {
     const log: Statement[] = [];
     class Leader extends RecordingDatabase {
@@ -147,12 +155,13 @@ describe('more damage', () => {
     expect(dump(file)).toEqual(damaged);
   });
 
-  it('fails only the first write of its row', () => {
+  it('fails only the first write of its row, and outlasts the second', () => {
     const { file, database, reports } = filled();
     flip(file, 'utxos', 'amount_sat', '123', "txid = 'aa'");
     const write = () => database.run("UPDATE utxos SET note = 'new' WHERE txid = 'aa'").changes;
     expect(write).toThrow('its row was damaged');
     expect([write(), reports]).toEqual([1, ['utxos/aa/0: it does not match its checksum']]);
+    expect(opened(file).reports).toEqual(reports);
   });
 
   it('to a key is reported as a missing row and a row without a checksum', () => {

@@ -27,7 +27,9 @@ export class FaultyDisk {
     if (flip !== undefined) {
       const { where = '1', columns = [flip.column] } = RECORDS[flip.table] ?? { where: '0' };
       const isRecord = database.get(`SELECT 1 FROM ${flip.table} WHERE ${flip.where} AND ${where}`) !== undefined;
-      this.hasDamagedRecord = isRecord && columns.includes(flip.column);
+      // Only a start rebuilds a channel's HTLCs. If the channel closes before that, the ledger leaves it out.
+      const spoilsLedger = move.isRunning === true && flip.table.startsWith('htlc');
+      this.hasDamagedRecord = spoilsLedger || (isRecord && columns.includes(flip.column));
       mesh.trace(() => `the disk of ${victim.name} flips ${flip.name}`);
       if (applyFlips(database, [flip]) > 0) this.#flip = flip;
     }
