@@ -143,6 +143,8 @@ export interface Enforcement {
   readonly isCovered: boolean;
   /** What the wallet can pay in fees. */
   readonly availableSat: Sat;
+  /** So many UTXOs count towards `availableSat`. A zero-fee channel lowers the number only if it has HTLCs at stake. */
+  readonly maxInputs: number;
   /**
    * The total value of the unbacked HTLCs. An HTLC is unbacked if it involves a channel whose worst-case fees the
    * wallet cannot pay.
@@ -186,7 +188,8 @@ function allocation(terms: EnforcementTerms, required: ReadonlySet<number>): Enf
   // The required channels get their single UTXOs together, since a peer can change their order by settling HTLCs.
   const ofRequired = Singles.of(utxos, costs.slice(0, required.size).map(lackingSingleSat));
   const [singles, shares] = [ofRequired ?? new Singles(utxos), new Map<number, ChannelShare>()];
-  const availableSat = worthForFees(utxos, feeratePerKw, maxFeeInputs(formats)) - keptSat;
+  const maxInputs = maxFeeInputs(formats);
+  const availableSat = worthForFees(utxos, feeratePerKw, maxInputs) - keptSat;
   let [leftSat, isBacked] = [availableSat, true];
   const lackingBaseSat = (cost: ChannelCost): Sat => maxOf(lackingSatOf(cost) - cost.worstPaddingSat, 0n);
   let laterBasesSat = sumOf(costs.map(lackingBaseSat));
@@ -214,6 +217,7 @@ function allocation(terms: EnforcementTerms, required: ReadonlySet<number>): Enf
     shares,
     isCovered: [...required].every((index) => shares.get(index)?.isBacked),
     availableSat,
+    maxInputs,
     unbackedMsat: sumOf(unbacked.map(({ amountMsat }) => amountMsat)),
     neededSat: sumOf(Array.from(shares.values(), ({ neededSat }) => neededSat)),
     singlesSat: [...shares.values()].flatMap(({ singleSat }) => singleSat || []),

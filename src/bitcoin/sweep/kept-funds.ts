@@ -31,6 +31,11 @@ export interface KeptFunds {
    * UTXO.
    */
   readonly singlesSat: readonly Sat[];
+  /**
+   * For a channel with a share, the number of UTXOs that counted when its HTLCs were accepted. With fewer, an idle
+   * zero-fee channel would keep the sweeper from spending what backs them.
+   */
+  readonly maxInputs?: number | undefined;
 }
 
 /**
@@ -38,7 +43,7 @@ export interface KeptFunds {
  * an ordinary wallet transaction.
  */
 export function keptFunds(
-  all: Pick<Enforcement, 'shares'> | undefined,
+  all: (Pick<Enforcement, 'shares'> & Partial<Pick<Enforcement, 'maxInputs'>>) | undefined,
   channelIndex: number = -1,
   heldSat?: HeldSat,
 ): KeptFunds {
@@ -62,5 +67,5 @@ export function keptFunds(
     if (other.isBacked && lackingSat(other.singleSat / margin) > 0n) kept.singlesSat.push(other.singleSat / margin);
     kept.allSat += lackingSat(other.neededSat);
   }
-  return kept;
+  return share === undefined ? kept : { ...kept, maxInputs: all?.maxInputs };
 }

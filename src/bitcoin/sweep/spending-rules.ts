@@ -61,16 +61,18 @@ export function checkKeptFunds(
   // The channel's own claims follow at about this sweep's feerate. UTXOs can pay for them even if they count for nothing
   // at the fee reserve's feerate, which is far higher after a spike.
   const mayUseSmallUtxos = job.deadline !== undefined;
-  const usableSat = mayUseSmallUtxos ? reserve.worthSat(reserve.utxos(), [], spending.feeratePerKw) : 0n;
-  const availableSat = maxOf(reserve.availableSat(), usableSat);
+  const worthAt = (feeratePerKw?: number): Sat => reserve.worthSat(reserve.utxos(), [], feeratePerKw, kept.maxInputs);
+  const leftAt = (feeratePerKw?: number): Sat =>
+    reserve.afterSweepSat(spending, kept.singlesSat, feeratePerKw, kept.maxInputs);
+  const availableSat = maxOf(worthAt(), mayUseSmallUtxos ? worthAt(spending.feeratePerKw) : 0n);
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
   // Check that the UTXOs left after the sweep are worth at least `keptSat`. Simply subtracting the fee from
   // `availableSat` would be too strict. `availableSat` excludes small UTXOs that are uneconomical at the fee reserve's
   // feerate, but the sweep may pay its fee with exactly those UTXOs.
-  const leftSat = reserve.afterSweepSat(spending, kept.singlesSat);
+  const leftSat = leftAt();
   if (keptSat <= leftSat) return;
   const sparesOthers = mayUseSmallUtxos && othersSat <= leftSat;
-  if (sparesOthers && keptSat <= reserve.afterSweepSat(spending, kept.singlesSat, spending.feeratePerKw)) return;
+  if (sparesOthers && keptSat <= leftAt(spending.feeratePerKw)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }
@@ -97,8 +99,9 @@ export function unaffordableAnchors(wallet: SweepWallet, heldSat: HeldSat, round
   const urgent = [...claims].filter(([key, { claim }]) => parents.has(key) && isUrgent(claim.deadline, height));
   if (urgent.length === 0) return new Set();
   const changeSat = sumOf(wallet.ownChange().map(({ amountSat }) => amountSat));
-  const fundsSat = wallet.reserve.availableSat() + sumOf([...heldSat.values()]) + changeSat;
   const enforcement = wallet.reserve.enforcement(heldSat);
+  const freeSat = maxOf(wallet.reserve.availableSat(), enforcement?.availableSat ?? 0n);
+  const fundsSat = freeSat + sumOf([...heldSat.values()]) + changeSat;
   const isUnaffordable = (job: Job): boolean => {
     const estimate = estimateFor(estimates, blocksLeft({ deadline: job.deadline, height }));
     const feeSat = costSat(job, estimate);

@@ -108,11 +108,13 @@ export class ReserveRule {
     utxos: readonly { readonly amountSat: Sat }[],
     singlesSat: readonly Sat[] = [],
     feeratePerKw: number = this.#feeratePerKw,
+    givenMaxInputs?: number,
   ): Sat {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, feeratePerKw, 1);
     // The maximum number of inputs in a CPFP transaction depends on our channels' commitment formats. Look that limit
     // up only if we have more UTXOs than the strictest format allows. Usually we have fewer.
-    const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.maxInputs() : MAX_FEE_INPUTS.anchors;
+    const maxInputs =
+      givenMaxInputs ?? (utxos.length > MAX_FEE_INPUTS.zero_fee ? this.maxInputs() : MAX_FEE_INPUTS.anchors);
     return worthForFees(utxos, feeratePerKw, maxInputs);
   }
 
@@ -122,9 +124,14 @@ export class ReserveRule {
   }
 
   /** Returns the amount that the wallet can pay in fees after a sweep, counting the sweep's change. */
-  afterSweepSat({ utxos, changeSat }: Spending, singlesSat: readonly Sat[], feeratePerKw?: number): Sat {
+  afterSweepSat(
+    { utxos, changeSat }: Spending,
+    singlesSat: readonly Sat[],
+    feeratePerKw?: number,
+    maxInputs?: number,
+  ): Sat {
     const left = [...without(this.#utxoSet.confirmed(), utxos), { amountSat: changeSat }];
-    return this.worthSat(left, singlesSat, feeratePerKw);
+    return this.worthSat(left, singlesSat, feeratePerKw, maxInputs);
   }
 
   /**
