@@ -1,4 +1,7 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
@@ -125,6 +128,27 @@ describe('one flipped bit', () => {
     const write = () => database.run("UPDATE bills SET state = 'paid' WHERE hash = x'0100'").changes;
     expect(write).toThrow('its row was damaged');
     expect([write(), reports]).toEqual([1, ['bills/0100: one bit was flipped']]);
+  });
+
+  it('is only reported if an index disagrees with the row, since a write would stop the node', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'runnel-checksums-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const path = join(folder, 'test.db');
+    const first = opened(openDatabase({ path })).database;
+    first.execute("CREATE INDEX by_note ON utxos (note); INSERT INTO utxos VALUES ('aa', 0, 5, NULL, 'marker')");
+    first.close();
+    const file = openDatabase({ path });
+    files.push(file);
+    // The disk changes the table's page, which comes before that of the index, after the checks of the start.
+    const bytes = readFileSync(path);
+    bytes[bytes.indexOf('marker')]! ^= 1;
+    writeFileSync(path, bytes);
+    file.get('PRAGMA shrink_memory');
+    const database = new ChecksummedDatabase(file, RULES);
+    const reports: boolean[] = [];
+    onDamagedRow(database, ({ isCorrected }) => reports.push(isCorrected));
+    atOnce(database.check());
+    expect(reports).toEqual([false]);
   });
 
   it('is corrected by statements that a standby with a sound copy can replay', () => {

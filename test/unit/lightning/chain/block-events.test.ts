@@ -313,6 +313,16 @@ describe('the position in the chain', () => {
     expect(feed.missed.all()).toEqual([{ channelIndex: 7, height: 111, hasMissedReorg: false }]);
   });
 
+  it.each([
+    ['a reorg', true, fakeChannel({}, { lifecycle: 'closing' }), 'blockConnected'],
+    ['its confirmation, perhaps', false, fakeChannel(UNCONFIRMED, { lifecycle: 'confirming' }), 'fundingTimedOut'],
+  ])('does not move on for a channel that has missed %s', (_what, hasMissedReorg, channel, type) => {
+    const { feed, take } = feedOf([channel]);
+    expect(take(blockAt(2_116))).toMatchObject([{ type }]);
+    feed.missed.add({ channelIndex: channel.index, height: 110, hasMissedReorg });
+    expect(take(blockAt(2_117))).toEqual([]);
+  });
+
   it('is not written by a turn without a block', () => {
     const { feed, take, database } = feedOf();
     take(blockAt(110));
