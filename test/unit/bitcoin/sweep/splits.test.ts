@@ -478,7 +478,11 @@ describe('a fee must leave in the wallet', () => {
   });
 
   it('no UTXO that is too small for the reserve, if it has no deadline', () => {
-    const reserve = { availableSat: () => 0n, utxos: () => [], worthSat: () => 30_000n, afterSweepSat: () => 0n };
+    const reserve = {
+      utxos: () => [],
+      worthSat: (_utxos: unknown, _singles: unknown, perKw?: number) => (perKw === undefined ? 0n : 30_000n),
+      afterSweepSat: () => 0n,
+    };
     const [job, kept] = [cpfp({ deadline: undefined }), { backedSat: 0n, largerSat: 0n, allSat: 0n, share }];
     expect(() => checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), 900n, fake(kept))).not.toThrow();
   });

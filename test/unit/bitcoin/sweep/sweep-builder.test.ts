@@ -45,7 +45,8 @@ describe('a sweep whose fee the wallet pays', () => {
       utxoSat: () => 50_000n,
       reserve: {
         enforcement: () => ({ shares: new Map([[99, { neededSat }]]) }),
-        availableSat: () => 50_000n,
+        utxos: () => [],
+        worthSat: () => 50_000n,
         afterSweepSat: vi.fn(() => leftSat),
       },
       addFunds(request: Fake) {
@@ -85,7 +86,12 @@ describe('a sweep whose fee the wallet pays', () => {
   it('leaves the fee reserve to other channels, and counts its change less its fee', () => {
     const { build, wallet } = funding([1_000], { neededSat: 9n, leftSat: 8n });
     expect(thrownBy(build)?.code).toBe('insufficient_funds');
-    expect(wallet.reserve.afterSweepSat).toHaveBeenCalledWith(expect.objectContaining({ changeSat: 48_996n }), []);
+    expect(wallet.reserve.afterSweepSat).toHaveBeenCalledWith(
+      expect.objectContaining({ changeSat: 48_996n }),
+      [],
+      undefined,
+      undefined,
+    );
   });
 
   it.each([

@@ -323,6 +323,14 @@ describe('the position in the chain', () => {
     expect(take(blockAt(2_117))).toEqual([]);
   });
 
+  it('takes the start of a rescan back with a reorg that the frozen channel did not drop', () => {
+    const { feed, take } = feedOf();
+    take(blockAt(110));
+    feed.missed.add({ channelIndex: 7, height: 110, hasMissedReorg: false });
+    take(undoing(110));
+    expect(feed.missed.all()).toMatchObject([{ height: 109 }]);
+  });
+
   it('is not written by a turn without a block', () => {
     const { feed, take, database } = feedOf();
     take(blockAt(110));
