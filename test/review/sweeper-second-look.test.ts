@@ -207,9 +207,9 @@ it('small UTXOs do not stand for the single UTXO that another channel needs', ()
   const job = anchorJob({ channelIndex: 1, claim: bump.anchor! }, bump, roundWith([]));
   const kept = { share: undefined, backedSat: 1_000n, largerSat: 0n, allSat: 1_000n, singlesSat: [700n] };
   const afterSweepSat = vi.fn((_spending: unknown, _singles: unknown, perKw?: number) => (perKw ? 2_104n : 1_000n));
-  const reserve = { availableSat: () => 100_000n, afterSweepSat, utxos: () => [], worthSat: () => 0n };
+  const reserve = { afterSweepSat, utxos: () => [], worthSat: () => 100_000n };
   checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), 1_000n, kept);
-  expect(afterSweepSat).toHaveBeenLastCalledWith(expect.anything(), [700n], 1_000);
+  expect(afterSweepSat).toHaveBeenLastCalledWith(expect.anything(), [700n], 1_000, undefined);
 });
 
 it('small UTXOs count for more after a sweep with a lower feerate', () => {

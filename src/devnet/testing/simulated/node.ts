@@ -199,6 +199,7 @@ export class MeshNode extends MeshProgram<Node> {
       ...this.options,
     };
     const node: Node = createNode(this.adapt(options, process));
+    process.muteWrites(node.database);
     return node;
   }
 

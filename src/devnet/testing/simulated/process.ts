@@ -144,6 +144,19 @@ export class MeshProcess {
     };
   }
 
+  /** A node makes a transaction of each single write, for its checksums. That must not throw either: see `database`. */
+  muteWrites(database: Database): void {
+    const run = database.run.bind(database);
+    database.run = (sql, ...parameters) => {
+      try {
+        return run(sql, ...parameters);
+      } catch (error) {
+        if (error instanceof ProcessEnded && !database.inTransaction) return { changes: 0 };
+        throw error;
+      }
+    };
+  }
+
   rpc(rpc: ChainRpc): ChainRpc {
     return {
       call: (method, params) => {
