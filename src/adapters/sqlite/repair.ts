@@ -11,8 +11,8 @@ import { decodeStatements, runAgain, type Statement } from '../../common/storage
 import { dump } from '../../features/failover/dump.ts';
 import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
+import { correctedRows } from './corrected-rows.ts';
 import { openScratch } from './database-file.ts';
-import { mendedRows } from './mended-rows.ts';
 
 /** The tables that the node can repopulate: the network graph, liquidity estimates and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
@@ -77,7 +77,7 @@ export function copySoundParts(database: Database, { isCacheHit, isJournalHit }:
     const covered = tables?.names() ?? [];
     const rowsOf = (name: string): Iterable<Statement> | undefined => {
       if (isEmptied(name)) return [];
-      return tables && covered.includes(name) ? mendedRows(database, tables.get(name)) : undefined;
+      return tables && covered.includes(name) ? correctedRows(database, tables.get(name)) : undefined;
     };
     for (const chunk of dump(database, rowsOf)) {
       if (copy.transaction(() => runAgain(copy, decodeStatements(chunk))) !== undefined)

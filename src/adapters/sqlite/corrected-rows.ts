@@ -13,7 +13,7 @@ import type { Statement } from '../../common/storage/statements.ts';
 const PAGE_ROWS = 1_000;
 
 /** Returns undefined if every checksum of the table has its row, so that the ordinary dump will do. */
-export function mendedRows(database: Database, table: CoveredTable): Iterable<Statement> | undefined {
+export function correctedRows(database: Database, table: CoveredTable): Iterable<Statement> | undefined {
   const sql = 'SELECT checksum FROM row_checksums WHERE +list IN (?, ?)';
   const entries = database.all<{ checksum: number }>(sql, table.name, table.name + LAZY);
   const checksums = new Set(entries.map(({ checksum }) => checksum));
