@@ -305,8 +305,13 @@ export class Sweeper {
       .active()
       .filter((sweep) => sweep.claimed.length > 0 && refusalOf(jobOfSweep(sweep, round), rejectionOf));
     if (this.#wallet === undefined || rejected.length === 0) return false;
-    // The next round asks again.
-    return this.#planner.suspects.verify(rejected, this.#wallet, this.#chain, round.height).catch(() => false);
+    return this.#planner.suspects.verify(rejected, this.#wallet, this.#chain, round.height).catch((error: unknown) => {
+      this.#logger.warn(
+        { err: error },
+        'could not check the UTXOs of rejected transactions: the next round asks again',
+      );
+      return false;
+    });
   }
 
   /**
