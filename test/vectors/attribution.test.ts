@@ -1,3 +1,4 @@
+import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import fc from 'fast-check';
 import { concat } from 'uint8arrays/concat';
 import { describe, expect, it } from 'vitest';
@@ -6,7 +7,6 @@ import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { attribute, ATTRIBUTION_LENGTH, readHoldTimes, wrapFulfillment } from '../../protocols/onion/attribution.ts';
 import { wrapErrorPacket } from '../../protocols/onion/error-packet.ts';
 import { deriveKey } from '../../protocols/onion/keys.ts';
-import { boltVectors, NO_VECTORS } from '../harness/public-vectors.ts';
 import errorVector from './data/bolt04/onion-error-test.json' with { type: 'json' };
 
 interface Sent {
@@ -57,17 +57,20 @@ describe('BOLT 4: the vectors of attribution data', () => {
     expect(read(secrets, sent)).toEqual([500, 400, 300, 200, 100]);
   });
 
-  it('relays and reads those of a success with a fulfillment payload', ({ skip }) => {
-    const vector = boltVectors('bolt04/fulfillment-payload.json');
-    skip(vector === undefined, NO_VECTORS);
-    const sent = (vector.hops as Record<string, string>[]).map((hop) => ({
-      attribution: bytesOf(hop['attribution_data']!),
-      fulfillmentPayload: bytesOf(hop['fulfillment_payload']!),
-    }));
-    for (const [hop, { fulfillmentPayload, attribution }] of sent.slice(1).entries())
-      expect(wrapFulfillment(secrets[hop]!, (5 - hop) * 100, fulfillmentPayload, attribution)).toEqual(sent[hop]);
-    expect(readHoldTimes(secrets, sent[0]!.attribution, sent[0])).toEqual([500, 400, 300, 200, 100]);
-    expect(readHoldTimes(secrets, sent[0]!.attribution)).toEqual([]);
+  it('relays and reads those of a success with a fulfillment payload', () => {
+    // Runnel never creates a payload, so the test encrypts the payee's records itself.
+    const records = bytesOf(`01f5${'00'.repeat(245)}fe0001000103070809`);
+    const key = hmacSha256(Buffer.from('fulfillment'), secrets[4]!);
+    const fulfillmentPayload = chacha20poly1305(key, new Uint8Array(12)).encrypt(records);
+    let sent = { ...wrapFulfillment(secrets[4]!, 100), fulfillmentPayload } as ReturnType<typeof wrapFulfillment>;
+    for (const hop of [3, 2, 1, 0])
+      sent = wrapFulfillment(secrets[hop]!, (5 - hop) * 100, sent.fulfillmentPayload, sent.attribution);
+    expect([sent.fulfillmentPayload!, sent.attribution].map((bytes) => hexOf(sha256(bytes)))).toEqual([
+      'd402066089a57d393edfe67616da8ad0c266c1c87aa260061a3e23e42abc4391',
+      '19095b268b118e101f2414eb024f5ec3c6361875578dea4c0d7f3c102498dff0',
+    ]);
+    expect(readHoldTimes(secrets, sent.attribution, sent)).toEqual([500, 400, 300, 200, 100]);
+    expect(readHoldTimes(secrets, sent.attribution)).toEqual([]);
   });
 });
 
