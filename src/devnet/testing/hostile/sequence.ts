@@ -130,13 +130,20 @@ const withMoves = (sequence: Sequence, moves: readonly Move[]): Sequence => ({
 });
 
 /** Draws a block: mostly that of a nearby move, else one at which something has happened, or an HTLC is due. */
-function blockFor(random: Seeded, { moves }: Sequence, near: Move | undefined, moments: readonly number[]): number {
+function blockFor(
+  random: Seeded,
+  kind: Kind,
+  { moves }: Sequence,
+  near: Move | undefined,
+  moments: readonly number[],
+): number {
   const deadlines = moves.flatMap((move) => {
     const expiries = 'expiry' in move ? [move.expiry, move.expiry + (move.kind === 'forward' ? EXPIRY_DELTA : 0)] : [];
     return expiries.flatMap((expiry) => [move.block + expiry, move.block + expiry - FULFILMENT_BLOCKS]);
   });
   const [base = 0, moment = base] = [near?.block, random.pickIfAny([...deadlines, ...moments])];
-  const later = near !== undefined && /^(crowd|open|buy)/.test(near.kind) ? 70 : 12;
+  // A new channel needs confirmations, and a reorg needs blocks to undo.
+  const later = kind === 'reorg' || (near !== undefined && /^(crowd|open|buy)/.test(near.kind)) ? 70 : 12;
   const block = random.chance(later)
     ? base + random.between(1, 6)
     : random.chance(12)
@@ -175,7 +182,7 @@ function adderOf(features: readonly Feature[], random: Seeded, moments: readonly
     for (let tries = 0; tries < MAX_TRIES; tries++) {
       const { schema, kind } = weighted(random, wanted);
       const isBefore = WAITING.has(kind) && random.chance(90);
-      const block = isBefore ? (near?.block ?? 0) : blockFor(random, sequence, near, moments);
+      const block = isBefore ? (near?.block ?? 0) : blockFor(random, kind, sequence, near, moments);
       const move = { ...(draw(schema as z.ZodType, dice) as Move), block };
       const place = isBefore ? index : random.between(index + 1, Math.max(moves.length, index + 1));
       if (isPossible(sequence, move)) return withMoves(sequence, moves.toSpliced(place, 0, move));
@@ -190,6 +197,11 @@ function walletOf(dice: Dice): Pick<Sequence, 'coinsSat' | 'smallCoins'> {
   return { coinsSat: smallCoins && dice.random.chance(75) ? [] : coinsSat, smallCoins };
 }
 
+/** A node can make up for one faulty UTXO only if it has others to spare. */
+const richWallet = ({ random }: Dice): Pick<Sequence, 'coinsSat'> => ({
+  coinsSat: Array.from({ length: random.between(2, MAX_COINS) }, () => random.between(500_000, 3_000_000)),
+});
+
 const anyStake = ({ moves }: Sequence, random: Seeded): number =>
   random.pickIfAny([...moves.keys()].filter((index) => isStaking(moves[index] as Move))) ?? 0;
 
@@ -202,7 +214,11 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
   const hasMost = random.chance(1);
   const features = [...fixed, ...others.filter((each) => random.chance(hasMost ? 85 : (USUAL_PERCENT[each] ?? 4)))];
   const dice: Dice = { random, cast: () => [], nearby: [] };
-  const drawn = { ...draw(circumstances.omit({ members: true }), dice), ...walletOf(dice) };
+  const hasFaults = features.includes('faults');
+  const drawn = {
+    ...draw(circumstances.omit({ members: true }), dice),
+    ...(hasFaults && random.chance(50) ? richWallet(dice) : walletOf(dice)),
+  };
   const rules = seed % 2 === 0 && ({ mempool: 'cluster' } as const);
   let sequence: Sequence = { ...drawn, ...rules, seed, members: membersOf(new Set(features), dice), moves: [] };
   const add = adderOf(features, random);
@@ -219,6 +235,7 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
     around(random.pick([0, 1, 1, 2]), ({ kind }) => WAITING.has(kind));
     around(random.between(1, 3), (entry) => !isStaking(entry) && !isClosing(entry) && !WAITING.has(entry.kind));
     around(Number(random.chance(45)), isClosing);
+    around(Number(hasFaults && random.chance(30)), ({ kind }) => kind === 'reorg');
     around(Number(sequence.dishonest.length < NEIGHBOURS.length), ({ kind }) => kind === 'smallPayment');
   }
   return sequence;
@@ -268,7 +285,7 @@ export function variationOf(
     if (!moves.some(waits) && random.chance(35)) return add(last, anyStake(last, random), waits);
     if (move === undefined || random.chance(40)) return add(last, anyStake(last, random), () => true);
     const [dice, without] = [diceFor(last, random, moves), moves.toSpliced(index, 1)];
-    const moved = { ...move, block: blockFor(random, last, moves[place], moments) };
+    const moved = { ...move, block: blockFor(random, move.kind, last, moves[place], moments) };
     const borrowed = other.moves.slice(random.below(other.moves.length)).slice(0, random.between(1, 4));
     return weighted<() => Sequence>(random, [
       [36, () => withMoves(last, moves.with(index, varied(entryOf(move).schema, move, dice) as Move))],

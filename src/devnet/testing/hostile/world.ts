@@ -185,15 +185,23 @@ export class World {
     const forkHeight = Math.max(height - depth, this.weather.firstHeight);
     this.watch();
     this.faults.backend.catchUp();
-    if (isDown === true) await this.mesh.outcome(this.victim.self.stop());
+    const numMined = this.blocks.mined.length;
     this.blocks.revertTo(forkHeight);
     if (forkHeight < height) this.note('reorg');
+    const circumstances = [
+      isDown === true && 'while the node is down',
+      this.victim.node.channels.hasFrozen && 'beside a frozen channel',
+      this.blocks.mined.length < numMined && 'of transactions',
+    ];
+    if (forkHeight < height) this.signals.approach(['a reorg', ...circumstances.filter(Boolean)].join(', '), 1);
     this.deepestReorg = Math.max(this.deepestReorg, height - forkHeight);
     this.purse.refill(this.mesh.chain.confirmed);
     for (const each of this.tactics) each.followChain();
     if (which !== undefined) for (const each of this.named(peer)) each.broadcast({ which, to: 'miner' });
     while (this.blocks.height <= height) this.#mine(() => undefined);
-    if (isDown === true) await this.victim.start();
+    // The neighbours look into the victim when they act. No time has passed since the reorg began, so it has seen nothing.
+    if (isDown === true) this.victim.self.crash();
+    await this.deeds.recover();
     await this.mesh.everybodySees();
     this.checks.confirmations();
   }
