@@ -185,8 +185,9 @@ export class ChannelStore implements Journals {
     const last = entries.at(-1);
     if (last === undefined) return;
     const { entry, hash } = last;
+    // Only a row with a damaged key can be in this place, and a conflict with it would freeze the channel.
     this.#database.run(
-      'INSERT INTO journal (channel_index, sequence, hash, entry, entries) VALUES (?, ?, ?, ?, ?)',
+      'INSERT OR REPLACE INTO journal (channel_index, sequence, hash, entry, entries) VALUES (?, ?, ?, ?, ?)',
       channelIndex,
       entry.sequence,
       hash,

@@ -125,7 +125,7 @@ export class ChecksummedDatabase implements Database {
     );
     const wanted = new Set(present.map((name) => triggerNameOf(name, rules[name] ?? {})));
     const triggers = triggersOf(inner);
-    if (triggers.length === 3 * wanted.size && triggers.filter((name) => wanted.has(name)).length === wanted.size)
+    if (triggers.length === 4 * wanted.size && triggers.filter((name) => wanted.has(name)).length === wanted.size)
       return;
     this.#checkBeforeLoss();
     const tables = (this.#tables = new CoveredTables(inner, rules));

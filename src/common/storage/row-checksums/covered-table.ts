@@ -106,7 +106,12 @@ export class CoveredTable {
       `INSERT INTO changed_rows SELECT '${name}', ${this.keyOf(row)}, ${old}`;
     const valuesOf = (row: string): string => `(${columns.map((column) => `${row}."${column}"`).join()})`;
     const isChanged = this.#rule.columns ? ` AND ${valuesOf('OLD')} IS NOT ${valuesOf('NEW')}` : '';
+    // If a row's key is damaged, an upsert adds a second row. Empty old bytes make that count as a write to a damaged row.
+    const isMissing = `EXISTS (SELECT 1 FROM row_checksums
+        WHERE list IN ('${name}', '${name}${LAZY}') AND (k0_u64, k1_u64, k2_u64) = (${this.keyOf('+NEW')}))
+      AND NOT EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}))`;
     return `
+      ${trigger}_missing BEFORE INSERT ON ${name} WHEN ${isMissing} BEGIN ${note('NEW', "x''")}; END;
       ${trigger} AFTER INSERT ON ${name} WHEN ${this.isCovered('NEW')} BEGIN ${note('NEW')}; END;
       ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')} BEGIN ${note('OLD')}; END;
       ${trigger}_update AFTER UPDATE ON ${name} WHEN (${this.isCovered('OLD')} OR ${this.isCovered('NEW')})${isChanged}

@@ -100,6 +100,19 @@ describe('one flipped bit', () => {
     expect(file.get("SELECT amount_msat FROM bills WHERE state = 'open'")).toEqual({ amount_msat: 70_000n });
   });
 
+  it('is corrected in a key before an upsert adds a second row', () => {
+    const { file, database, reports } = filled();
+    flip(file, 'utxos', 'place', '4', "txid = 'aa'");
+    const upsert = () =>
+      database.run("INSERT INTO utxos VALUES ('aa', 0, 1, NULL, 'new') ON CONFLICT DO UPDATE SET note = 'new'");
+    expect(upsert).toThrow('its row was damaged');
+    upsert();
+    expect(reports).toEqual(['utxos/aa/0: one bit was flipped']);
+    expect(file.all("SELECT place, amount_sat, note FROM utxos WHERE txid = 'aa'")).toEqual([
+      { place: 0, amount_sat: 500_000n, note: 'new' },
+    ]);
+  });
+
   it('is corrected within an hour while the node runs', async () => {
     const { file, database, reports } = filled();
     const clock = new VirtualClock();
