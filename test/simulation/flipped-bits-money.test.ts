@@ -9,7 +9,7 @@ import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { effort } from '../harness/effort.ts';
 
 /** CI tries one in so many of the columns. */
-const STEP = effort({ usual: 8, thorough: 1 });
+const STEP = effort({ usual: 16, thorough: 1 });
 const DRAW = Number(process.env['RUNNEL_PROPERTY_SEED'] ?? 1);
 
 /** Alice ignores a preimage, and Dave claims a forward on chain at the last moment. Bob's own payment waits. */
@@ -31,6 +31,12 @@ const MOVES = [
   { block: 0, kind: 'receive', from: 'alice', sat: 100_000, count: 1, expiry: 24 },
 ];
 
+const PAYMENTS_AND_RESTART = [
+  { block: 1, kind: 'receive', from: 'carol', sat: 5_000, count: 2, expiry: 28 },
+  { block: 1, kind: 'forward', from: 'dave', to: 'carol', sat: 8_000, count: 1, expiry: 20, answer: 'fail', after: 0 },
+  { block: 13, kind: 'restart' },
+];
+
 const SHORT_LIVED = /^(htlc|sweep|invoice_parts|payment_searches|seen_commitments|replaced_inputs)/;
 
 function play(more: readonly object[], afterwards?: (world: World) => Promise<string[]>) {
@@ -45,16 +51,17 @@ function play(more: readonly object[], afterwards?: (world: World) => Promise<st
 }
 
 it.each([
-  ['while the channels are open', 1, false],
-  ['while the first commitment waits for a block', 6, false],
-  ['while HTLCs are claimed on chain', 17, false],
-  ['while the node runs', 1, true],
-])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block, isRunning) => {
+  ['while the channels are open', 1, false, []],
+  ['while the first commitment waits for a block', 6, false, []],
+  ['while HTLCs are claimed on chain', 17, false, []],
+  ['while the node runs', 1, true, []],
+  ['while the node runs, before more payments and a restart', 1, true, PAYMENTS_AND_RESTART],
+])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block, isRunning, later) => {
   const tried = new Set<string>();
   const faults: string[] = [];
   // The run without a flip shows which tables have rows, apart from those that are empty again by its end.
   const columns: { table: string; column: string }[] = [];
-  const control = await play([], async ({ victim: { self } }) => {
+  const control = await play(later, async ({ victim: { self } }) => {
     const hasRows = (table: string) => self.database.get(`SELECT 1 FROM ${table}`) !== undefined;
     for (const table of tablesOf(self.database).filter((each) => hasRows(each) || SHORT_LIVED.test(each)))
       for (const column of columnsOf(self.database, table)) columns.push({ table, column });
@@ -62,7 +69,7 @@ it.each([
   });
   expect(control.faults, control.story).toEqual([]);
   for (const flip of new Seeded(`${DRAW} ${block}`).shuffled(columns).filter((_each, place) => place % STEP === 0)) {
-    const outcome = await play([{ block, kind: 'flipBit', draw: DRAW, isRunning, ...flip }]);
+    const outcome = await play([{ block, kind: 'flipBit', draw: DRAW, isRunning, ...flip }, ...later]);
     if (outcome.effects?.flipBit === 1) tried.add(flip.table);
     faults.push(...outcome.faults.map((fault) => `${flip.table}.${flip.column}: ${fault}`));
     faults.push(...(outcome.tolerated ?? []).map((row) => `${flip.table}.${flip.column}: a loss of the kind ${row}`));

@@ -8,7 +8,6 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
-import { neighboursOf } from '../../common/storage/row-checksums/flipped-bit.ts';
 import { checksumOf } from './channel-rows.ts';
 import { mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
@@ -40,8 +39,11 @@ export function* checkChannels(store: ChannelStore, signer: Signer): Steps<numbe
   return [...replayed.keys()];
 }
 
-/** A missing or older channel changes the sum by a random amount, which is a single bit once in about 2^26 cases. */
-const isOneBitOff = (sum: number, stored: number): boolean => neighboursOf(BigInt(stored)).includes(BigInt(sum));
+/**
+ * A flipped bit changes the sum by a power of two, and later commits keep that difference. A missing or older channel
+ * changes it by a random amount, which is a power of two once in about 2^26 cases.
+ */
+const isOneBitOff = (sum: number, stored: number): boolean => /^-?10*$/.test((sum - stored).toString(2));
 
 function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signer: Signer): boolean {
   if (checksum !== null && checksum !== checksumOf(hashState(row))) return false;

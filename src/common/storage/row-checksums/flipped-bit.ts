@@ -52,7 +52,7 @@ export function correctionOf(cells: readonly Cell[], checksum: number): Correcti
 }
 
 /** Returns the integers that differ from this one in one bit, in any width in which SQLite can have stored it. */
-export function neighboursOf(value: bigint): bigint[] {
+function neighboursOf(value: bigint): bigint[] {
   const neighbours = [...INTEGER_WIDTHS, 64]
     .filter((width) => BigInt.asIntN(width, value) === value)
     .flatMap((width) => Array.from({ length: width }, (_, bit) => BigInt.asIntN(width, value ^ (1n << BigInt(bit)))));
