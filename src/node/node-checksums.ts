@@ -31,6 +31,11 @@ const CORE_CHECKSUMS: ChecksumRules = {
   // Anybody can create open invoices, so each is checked when it is read.
   invoices: { where: "$.state IN ('open', 'collecting', 'held', 'settling')", lazy: "$.state = 'open'" },
   payment_keys: { lazy: '1' },
+  // These columns count against the budgets for paid HTTP. The others change with each request that uses up credit.
+  purchases: {
+    lazy: '$.finished_ms NOT NULL',
+    columns: ['payment_hash', 'token_id', 'host', 'status', 'amount_msat', 'charged_msat', 'created_ms', 'finished_ms'],
+  },
   ...allRows('invoice_parts', 'payment_alternatives', 'offers', 'payouts', 'tips', 'tokens', 'allowances'),
   ...allRows('doubted_channels', 'contributions', 'forwarding_policies', 'older_fees', 'balance_steps'),
   ...allRows('peers', 'peers_named', 'found_copies', 'goods'),

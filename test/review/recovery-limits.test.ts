@@ -54,6 +54,22 @@ describe('one flipped bit', { timeout: 120_000 }, () => {
     expect(isRefused || damageOf(busy).length > 0).toBe(true);
   });
 
+  it("in the cost of an HTTP purchase does not raise the payer's daily limit", async () => {
+    const busy = await meshOf();
+    const { mesh, alice, bob } = busy;
+    const purchase = { url: 'https://api.example/quote', challenge: 'L402 macaroon="AA"', perDayMsat: 60_000_000n };
+    async function buy(): Promise<void> {
+      const { invoice } = await busy.invoice(alice, { amountMsat: 40_000_000n });
+      await mesh.outcome(nodeApi(bob.node).pay({ invoice: invoice!, purchase }));
+      await mesh.runFor(1_000);
+    }
+    await buy();
+    await flipWhileDown(busy, 'purchases', 'charged_msat', `charged_msat & ~${2 ** 25}`);
+    await mesh.runFor(60_000);
+    await expect(buy()).rejects.toThrow(/limit|budget/);
+    expect(damageOf(busy)).toEqual([expect.stringMatching(/purchases.*corrected/)]);
+  });
+
   it.each([
     ['a restart (control)', false],
     ['an upgrade with a migration', true],

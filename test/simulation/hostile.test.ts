@@ -15,7 +15,7 @@ import { verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { FeeReserve } from '../../src/lightning/fees/fee-reserve.ts';
 import { effort } from '../harness/effort.ts';
 import { fake } from '../harness/fakes.ts';
-import { sequenceWith } from '../harness/hostile.ts';
+import { played, sequenceWith } from '../harness/hostile.ts';
 
 /** So many runs take about a minute. */
 const RUNS = effort({ usual: 60, thorough: 2_000 });
@@ -59,6 +59,14 @@ describe('a sequence', () => {
       }
     }
     expect(MOVES.map(({ kind }) => kind).filter((kind) => !kinds.has(kind))).toEqual([]);
+  });
+
+  it('replaces the blocks of a reorg before a node that is down starts again', LONG, async () => {
+    const { story } = await played([
+      [1, { kind: 'deposit', count: 1, sat: 20_000 }],
+      [2, { kind: 'reorg', depth: 1, peer: 'alice', isDown: true }],
+    ]);
+    expect(story).toMatch(/block +4 {2}bob ends\n.*bob starts its process 2/);
   });
 
   it('plays as the docs show it', LONG, async () => {

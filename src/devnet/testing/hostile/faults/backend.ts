@@ -35,7 +35,7 @@ export class FaultyBackend {
   /** The backend has only the blocks up to `height`, until the chain reaches `untilHeight`. */
   #lag: { readonly height: number; readonly hash: string; readonly untilHeight: number } | undefined;
   #rejecting: { readonly what: keyof typeof REASONS; readonly untilHeight: number } | undefined;
-  /** The first height at which the backend has rejected a transaction, by its first input. */
+  /** The first height at which the backend has rejected a transaction, by the victim's process and the first input. */
   readonly #rejectedAt = new Map<string, number>();
   #isAlarmDue = false;
 
@@ -138,7 +138,7 @@ export class FaultyBackend {
     const isNew = !blocks.isWaiting(last) && blocks.find(last.getId()) === undefined;
     if (!isNew || (what !== 'all' && !this.#spendsRefused(last))) return rpc.call(method, params);
     note('reject');
-    const first = keyOf(inputsOf(last)[0] as Outpoint);
+    const first = `${this.#world.victim.self.mishaps.crashes} ${keyOf(inputsOf(last)[0] as Outpoint)}`;
     const sinceHeight = this.#rejectedAt.get(first) ?? blocks.height;
     this.#rejectedAt.set(first, sinceHeight);
     const isSweep = this.#world.victim.node.sweeper.status(inputsOf(last)[0] as Outpoint) !== undefined;

@@ -28,7 +28,7 @@ const CACHES = whole(`
 const HISTORY = whole(`
   archive_outbox archived_gaps archived_invoices archived_orders archived_payments archived_sums archived_totals
   feed_archived feed_events feed_expiries webhook_deliveries webhooks inbox circuit_totals invoice_totals
-  payment_totals purchase_totals index_counters sqlite_sequence sales sale_sources purchases
+  payment_totals purchase_totals index_counters sqlite_sequence sales sale_sources
   purchase_challenges orders requested_invoices invoice_channels labels wallet_labels noted_shares nwc_transactions
   success_actions payment_part_hashes onions_seen
 `);
@@ -40,6 +40,7 @@ export const RECORDS: Readonly<Record<string, Records>> = {
   payment_parts: { where: 'outcome NOT NULL' },
   circuits: { where: 'finished_ms NOT NULL' },
   invoices: { where: "state IN ('paid', 'expired', 'cancelled', 'lost')" },
+  purchases: { columns: ['url', 'requests', 'spent_msat', 'left_msat', 'is_closed'] },
   liquidity_sales: { where: 'ended_ms NOT NULL' },
   // A row that has moved leaves a gap, like a pruned one. The hashes of the entries cover the other columns.
   journal: { columns: ['channel_index', 'sequence', 'entries'] },
