@@ -28,10 +28,17 @@ export class SuspectUtxos {
   #wrong: Outpoint[] = [];
   #height = 0;
   #verified: Outpoint[] = [];
+  #invalid: Outpoint[] = [];
+
+  /** These UTXOs were in an invalid transaction, and in no accepted one since. All claims and splits avoid them. */
+  get invalid(): readonly Outpoint[] {
+    return this.#invalid;
+  }
 
   /** Returns true if the rejection is not worth waiting out, since the sweep needs other UTXOs. */
   review(sweep: Sweep, rejection: Rejection | undefined, isStuck: boolean): boolean {
     const tried = walletInputsOf(sweep);
+    if (rejection === undefined && this.#invalid.length > 0) this.#invalid = without(this.#invalid, tried);
     const wrong = without(tried, without(tried, this.#wrong));
     const fails = rejection !== undefined && failsScript(rejection.reason);
     if (tried.length === 0 || (wrong.length === 0 && !fails && !isStuck)) return false;
@@ -43,6 +50,7 @@ export class SuspectUtxos {
       const { utxos: known = [], rejections = 0, alarm = text } = this.#byClaim.get(key) ?? {};
       this.#byClaim.set(key, { utxos: [...known, ...without(utxos, known)], rejections: rejections + 1, alarm });
     }
+    if (text !== undefined) this.#invalid.push(...without(utxos, this.#invalid));
     return text !== undefined;
   }
 
@@ -70,7 +78,7 @@ export class SuspectUtxos {
   begin({ claims, height }: Round): void {
     if (height !== this.#height) [this.#height, this.#wrong] = [height, []];
     for (const key of this.#byClaim.keys()) if (!claims.has(key)) this.#byClaim.delete(key);
-    if (claims.size === 0) this.#verified = [];
+    if (claims.size === 0) [this.#verified, this.#invalid] = [[], []];
   }
 
   /**
@@ -80,9 +88,15 @@ export class SuspectUtxos {
   markedIn(job: Job): Job {
     const known = job.claims.map(({ claim }) => this.#byClaim.get(outpointKey(claim.outpoint))).find(Boolean);
     const place = known === undefined ? 0 : known.rejections % known.utxos.length;
-    const sets = [known?.utxos ?? [], known?.utxos.slice(place, place + 1) ?? [], []];
+    const sets = [[...this.#invalid, ...(known?.utxos ?? [])], known?.utxos.slice(place, place + 1) ?? [], []];
     const suspects = sets.map((utxos) => [...this.#wrong, ...utxos]).filter(({ length }) => length > 0);
     return suspects.length === 0 ? job : { ...job, suspects };
+  }
+
+  /** Returns true if the sweep of a marked job had no other UTXOs than those of an invalid transaction. */
+  isLastResort(sweep: Sweep, { suspects = [] }: Job): boolean {
+    const inputs = walletInputsOf(sweep);
+    return [this.#invalid, ...suspects].every((utxos) => without(inputs, utxos).length < inputs.length);
   }
 
   /** The alarm lasts until the claim is resolved, although the next attempt may be accepted at once. */

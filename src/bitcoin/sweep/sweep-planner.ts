@@ -50,7 +50,7 @@ import { SuspectUtxos } from './suspect-utxos.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
 import { outpointKey, type ChannelClaim, type RaisedFee, type Sweep, type SweepRequest } from './sweep.ts';
-import type { UtxoSupply, Shortage } from './utxo-supply.ts';
+import type { BumpSweep, Shortage, UtxoSupply } from './utxo-supply.ts';
 import { isEconomical, isOutpaid, isPenalty } from './worth.ts';
 
 export interface SweepPlannerOptions {
@@ -163,6 +163,7 @@ export class SweepPlanner {
     this.suspects.begin(requested);
     this.#options.emptyCloses?.advanceTo(height);
     book.settle((key, sweep) => isWanted(key, sweep, requested), height);
+    if (book.split && this.suspects.review(book.split, this.rejectionOf(book.split.txid), false)) book.drop(book.split);
     const round = (this.#round = { ...requested, unaffordable: supply?.unaffordableAnchors(requested) });
     this.#since.begin(round);
     for (const { claimed, firstHeight } of book.active())
@@ -188,9 +189,8 @@ export class SweepPlanner {
       yield this.#start(job, round, isShared ? supply?.fairFeerate(job, sharing.size + 1, round) : undefined);
     }
     for (const sweep of last) yield this.#improve(sweep, round);
-    supply?.provide([...this.#shortages.values()], round, (sweep, perKw, extraSat) =>
-      this.#bumpSweep(sweep, perKw, extraSat, round),
-    );
+    const bump: BumpSweep = (sweep, perKw, extraSat) => this.#bumpSweep(sweep, perKw, extraSat, round);
+    supply?.provide([...this.#shortages.values()], round, bump, this.suspects.invalid);
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
       yield* attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);
@@ -442,11 +442,14 @@ export class SweepPlanner {
       firstHeight: this.#since.of(job, height),
       madeHeight: height,
     };
+    const marked = this.suspects.markedIn(job);
     const sweep = book.make(details, replaced, () => {
-      const built = builder.build(this.suspects.markedIn(job), feeratePerKw, replaced);
+      const built = builder.build(marked, feeratePerKw, replaced);
       emptyCloses?.charge(job, built, height);
       return { ...built, feeratePerKw: effectiveFeerate(job, built.feeSat, built.transaction.weight()) };
     });
+    // Other sweeps may hold the sound UTXOs.
+    if (this.suspects.isLastResort(sweep, marked)) this.#shortages.set(job.claims[0], { job, feeratePerKw });
     for (const { key } of details.claimed) this.#since.note(key, height);
     logger.info({ txid: sweep.txid, feeSat: sweep.feeSat, replaces: replaced?.txid }, 'built a sweep transaction');
     return sweep;

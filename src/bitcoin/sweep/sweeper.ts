@@ -24,7 +24,14 @@ import type { UtxoChain } from './suspect-utxos.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
 import { type RaiseEstimate, SweepPlanner, type SweepPlannerOptions } from './sweep-planner.ts';
-import { outpointKey, type ChannelBump, type RaisedFee, type SweepRequest } from './sweep.ts';
+import {
+  outpointKey,
+  walletInputsOf,
+  type ChannelBump,
+  type RaisedFee,
+  type Sweep,
+  type SweepRequest,
+} from './sweep.ts';
 import { UtxoSupply, type UtxoSupplyOptions } from './utxo-supply.ts';
 
 export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './sweep.ts';
@@ -301,9 +308,16 @@ export class Sweeper {
   }
 
   async #findsWrongUtxo(round: Round, rejectionOf: RejectionOf): Promise<boolean> {
+    // A split may spend unconfirmed change, which the backend need not know.
+    const spendsConfirmed = (split: Sweep): boolean =>
+      walletInputsOf(split).every(({ txid }) => this.#wallet?.waitingPackage(txid) === undefined);
     const rejected = this.#book
       .active()
-      .filter((sweep) => sweep.claimed.length > 0 && refusalOf(jobOfSweep(sweep, round), rejectionOf));
+      .filter((sweep) =>
+        sweep.claimed.length > 0
+          ? refusalOf(jobOfSweep(sweep, round), rejectionOf)
+          : rejectionOf(sweep.txid) && spendsConfirmed(sweep),
+      );
     if (this.#wallet === undefined || rejected.length === 0) return false;
     return this.#planner.suspects.verify(rejected, this.#wallet, this.#chain, round.height).catch((error: unknown) => {
       this.#logger.warn(

@@ -4,6 +4,7 @@ import { WalletError } from '../wallet/errors.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../wallet/fee-reserve.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import { paysSingles } from '../wallet/singles.ts';
+import { without } from '../wallet/utxo-set.ts';
 import { FEERATE_MULTIPLE } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import {
@@ -149,9 +150,9 @@ export class UtxoSupply {
 
   /**
    * Splits a wallet UTXO to fund the urgent sweeps in `shortages`. If an earlier split transaction is still
-   * unconfirmed, fee-bumps that transaction instead.
+   * unconfirmed, fee-bumps that transaction instead. The `invalid` UTXOs are never split.
    */
-  provide(shortages: readonly Shortage[], round: Round, bumpSweep: BumpSweep): void {
+  provide(shortages: readonly Shortage[], round: Round, bumpSweep: BumpSweep, invalid: readonly Outpoint[] = []): void {
     const { height, estimates } = round;
     const preferred = shortages.filter(({ job }) => hasPriority(job, round));
     const urgent = preferred.length > 0 ? preferred : shortages.filter(({ job }) => isUrgent(job.deadline, height));
@@ -176,7 +177,9 @@ export class UtxoSupply {
       // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
       // sweep.
       const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length, wallet.reserve));
-      const sources = this.#sources(first, wantedPieces, round).filter(({ holder }) => !spared.has(holder));
+      const sources = this.#sources(first, wantedPieces, round).filter(
+        ({ utxo, holder }) => !spared.has(holder) && without([utxo], invalid).length > 0,
+      );
       for (const source of sources)
         if (this.#split(source, this.#estimate(source, first.job, round), budgetSat, height)) return;
       // A split must outbid a sweep's whole fee, which can exceed the budget. A fee bump costs only the difference.

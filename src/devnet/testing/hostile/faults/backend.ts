@@ -74,7 +74,7 @@ export class FaultyBackend {
     const { blocks, victim, checks } = this.#world;
     const hasAlarm = (...codes: string[]): boolean =>
       victim.node.alarms.list().some(({ code }) => codes.includes(code));
-    if (this.#isAlarmDue && !hasAlarm('broadcast_rejected')) checks.faults.add('no alarm names the rejected broadcast');
+    if (this.#isAlarmDue) checks.faults.add('no alarm names the rejected broadcast');
     this.#isAlarmDue = false;
     const lag = this.#lag;
     if (lag === undefined || blocks.height < lag.untilHeight) return;
@@ -117,6 +117,8 @@ export class FaultyBackend {
         throw new ChainRpcError(MISC_ERROR, 'Block not available (pruned data)');
     }
     if (method === 'sendrawtransaction' || method === 'submitpackage') return this.#broadcast(rpc, method, params);
+    const isMissing = this.#rejecting?.what === 'missing' && `${params[0]}:${params[1]}` === this.refusedUtxo;
+    if (method === 'gettxout' && isMissing) return null;
     const answer = await rpc.call(method, params);
     if (lag === undefined) return answer;
     if (method === 'getbestblockhash') return lag.hash;
@@ -142,11 +144,23 @@ export class FaultyBackend {
     const sinceHeight = this.#rejectedAt.get(first) ?? blocks.height;
     this.#rejectedAt.set(first, sinceHeight);
     const isSweep = this.#world.victim.node.sweeper.status(inputsOf(last)[0] as Outpoint) !== undefined;
-    this.#isAlarmDue ||= isSweep && (what === 'script' || blocks.height - sinceHeight >= REJECTION_ALARM_BLOCKS);
+    if (isSweep && (what === 'script' || blocks.height - sinceHeight >= REJECTION_ALARM_BLOCKS)) this.#expectAlarm();
     if (method === 'sendrawtransaction') throw new ChainRpcError(REJECTED, REASONS[what]);
     const errorOf = (each: Transaction): string => (each === last ? REASONS[what] : 'unevaluated');
     const results = all.map((each) => [each.getId(), { txid: each.getId(), error: errorOf(each) }]);
     return { package_msg: 'transaction failed', 'tx-results': Object.fromEntries(results) };
+  }
+
+  /** The alarm may be over again before the next check, if several blocks come at once. */
+  #expectAlarm(): void {
+    const { node, self } = this.#world.victim;
+    if (this.#isAlarmDue || node.alarms.list().some(({ code }) => code === 'broadcast_rejected')) return;
+    this.#isAlarmDue = true;
+    const stop = node.options.events.subscribe((event) => {
+      if (event.type === 'alarm' && event.code === 'broadcast_rejected' && event.raised) end();
+    });
+    const end = (): void => void ((this.#isAlarmDue = false), stop());
+    self.endListeners.add(end);
   }
 
   /** The first UTXO that pays for a sweep is refused, if the others could pay for the fee reserve twice. */
