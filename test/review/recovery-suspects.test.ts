@@ -3,7 +3,8 @@ import { Transaction } from 'bitcoinjs-lib';
 import { expect, it } from 'vitest';
 import { SuspectUtxos, type UtxoChain } from '../../src/bitcoin/sweep/suspect-utxos.ts';
 import type { SweepWallet } from '../../src/bitcoin/sweep/sweep-wallet.ts';
-import type { Sweep } from '../../src/bitcoin/sweep/sweep.ts';
+import { walletInputsOf, type Sweep } from '../../src/bitcoin/sweep/sweep.ts';
+import { rejected, sweepOf } from '../harness/sweep/fakes.ts';
 
 it.each([
   ['before both questions (control)', 0],
@@ -25,4 +26,12 @@ it.each([
   for (let round = 0; round < 2; round++) await suspects.verify([sweep], wallet, chain, 100);
   // The planner drops the sweep if this is true, before it would raise the fee.
   expect(suspects.review(sweep, undefined, false)).toBe(false);
+});
+
+it('stops avoiding a UTXO of an invalid transaction once a sweep with it is accepted', () => {
+  const suspects = new SuspectUtxos();
+  suspects.review(sweepOf([1], [11, 12]), rejected('other', { reason: 'mempool-script-verify-flag-failed' }), false);
+  expect(suspects.invalid).toHaveLength(2);
+  suspects.review(sweepOf([2], [12]), undefined, false);
+  expect(suspects.invalid).toEqual(walletInputsOf(sweepOf([1], [11])));
 });

@@ -1,5 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
+import { displayTxid } from '../../../../protocols/hex.ts';
 import { bumpOf, htlcOf, htlcTransaction, SweepRig } from '../../../harness/sweep/fixtures.ts';
 
 /** Returns the claim of a received HTLC on a confirmed commitment of ours. */
@@ -23,6 +24,27 @@ describe('a split of a coin', () => {
     await rig.update(claims);
     expect(rig.mempool().map(({ ins }) => ins.length)).toEqual([2, 2]);
     expect(rig.alarmCodes()).toEqual([]);
+  });
+
+  describe.each([
+    ['has a higher amount', 'amount_sat = amount_sat + 777'],
+    ['has another key', 'address_index = (address_index | 3) + 1'],
+  ])('in a wallet with one sound UTXO and one that %s', (_, damage) => {
+    it.each([900_000n, 2_000_000n])('funds four urgent claims, if that one has %i sat', async (damagedSat) => {
+      const rig = new SweepRig({ utxosSat: [1_000_000n, damagedSat] });
+      rig.database.run(`UPDATE wallet_outputs SET ${damage} WHERE amount_sat = ?`, damagedSat);
+      rig.restart();
+      let claims = [1, 2, 3, 4].map((index) => received(rig, index, 200_000n)).map((claim) => claim(15));
+      // Without a split, the sound UTXO would pay for one claim in each block.
+      for (let block = 0; block < 3; block++) {
+        await rig.update(claims);
+        rig.chain.mine();
+        claims = claims.filter(({ claim: { outpoint } }) =>
+          rig.chain.call('gettxout', displayTxid(outpoint.txid), outpoint.outputIndex),
+        );
+      }
+      expect(claims).toEqual([]);
+    });
   });
 
   it('leaves a claim alone that has one block left', async () => {
