@@ -1,10 +1,11 @@
 /** Made by a model. Asks whether a sound UTXO can be taken for a wrong one, and what becomes of the sweeps that need it. */
 import { Transaction } from 'bitcoinjs-lib';
 import { expect, it } from 'vitest';
+import { claimJob } from '../../src/bitcoin/sweep/job.ts';
 import { SuspectUtxos, type UtxoChain } from '../../src/bitcoin/sweep/suspect-utxos.ts';
 import type { SweepWallet } from '../../src/bitcoin/sweep/sweep-wallet.ts';
 import { walletInputsOf, type Sweep } from '../../src/bitcoin/sweep/sweep.ts';
-import { rejected, sweepOf } from '../harness/sweep/fakes.ts';
+import { claimOf, rejected, sweepOf } from '../harness/sweep/fakes.ts';
 
 it.each([
   ['before both questions (control)', 0],
@@ -28,10 +29,10 @@ it.each([
   expect(suspects.review(sweep, undefined, false)).toBe(false);
 });
 
-it('stops avoiding a UTXO of an invalid transaction once a sweep with it is accepted', () => {
+it('lets all claims avoid a UTXO of an invalid transaction, until a sweep with it is accepted', () => {
   const suspects = new SuspectUtxos();
   suspects.review(sweepOf([1], [11, 12]), rejected('other', { reason: 'mempool-script-verify-flag-failed' }), false);
-  expect(suspects.invalid).toHaveLength(2);
+  expect(suspects.markedIn(claimJob([claimOf(3)])).suspects).toEqual([walletInputsOf(sweepOf([1], [11, 12]))]);
   suspects.review(sweepOf([2], [12]), undefined, false);
   expect(suspects.invalid).toEqual(walletInputsOf(sweepOf([1], [11])));
 });

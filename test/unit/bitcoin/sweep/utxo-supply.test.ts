@@ -28,6 +28,7 @@ describe('a split of a coin', () => {
 
   describe.each([
     ['has a higher amount', 'amount_sat = amount_sat + 777'],
+    ['does not exist', 'output_index = 77'],
     ['has another key', 'address_index = (address_index | 3) + 1'],
   ])('in a wallet with one sound UTXO and one that %s', (_, damage) => {
     it.each([900_000n, 2_000_000n])('funds four urgent claims, if that one has %i sat', async (damagedSat) => {
