@@ -143,6 +143,23 @@ describe('the rescan for a channel that has dropped a chain event', () => {
   });
 });
 
+it.each([
+  ['its balance', 'channels', `row = replace(row, '"toLocalMsat":{"$n":"1', '"toLocalMsat":{"$n":"3')`],
+  ['the state of an HTLC', 'htlcs', "state = replace(state, 'ADD', 'ADE')"],
+])('does not reload a running channel with a flipped bit in %s', async (_, table, flip) => {
+  const pair = await pairOf('reloaded row', false, 0n);
+  const { mesh, opener: node, accepter: peer, accepterHolds } = pair;
+  const hash = await hold(pair, node, accepterHolds, 50_000_000n);
+  const { toLocalMsat, channelIndex } = channelOf(node, peer).data;
+  await mesh.outcome(node.node.dispatcher.inTurn(() => node.database.run(`UPDATE ${table} SET ${flip}`)));
+  node.failCommit(1, 'storage_constraint');
+  await accepterHolds.answer(mesh, hash);
+  await mesh.runFor(60_000);
+  const { data, htlcs } = channelOf(node, peer);
+  expect([data.toLocalMsat, htlcs.size]).toEqual([toLocalMsat - 50_000_000n, 0]);
+  expect(mesh.story()).toContain(`channels/${channelIndex} (corrected)`);
+});
+
 it('undoes a replaced block before a rescan of the wallet', async () => {
   const mesh = await meshOf('rescan after a reorg', ['node', 'payer']);
   onTestFinished(() => mesh.end());

@@ -3,17 +3,15 @@ import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { isPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
-import { checksumOf } from './channel-rows.ts';
+import { checksumOf, matchesChecksum } from './channel-rows.ts';
 import { mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
-import { snapshotWith, placeholderFor } from './journal-digests.ts';
+import { fromJournal } from './from-journal.ts';
 import { hashState, rowText } from './journal.ts';
-import { replayChannel } from './replay.ts';
 
 /**
  * Checks the stored channels, repairs any damaged ones, and returns the indexes of the repaired channels. Throws
@@ -46,12 +44,13 @@ export function* checkChannels(store: ChannelStore, signer: Signer): Steps<numbe
 const isOneBitOff = (sum: number, stored: number): boolean => /^-?10*$/.test((sum - stored).toString(2));
 
 function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signer: Signer): boolean {
-  if (checksum !== null && checksum !== checksumOf(hashState(row))) return false;
+  if (!matchesChecksum({ row, checksum })) return false;
   let localNodeId: Uint8Array;
   try {
+    if (!store.htlcs.areIntact(index)) return false;
     const snapshot = mustLoad(store, index);
     const { data, htlcs } = snapshot;
-    if (data.channelIndex !== index || !store.htlcs.areIntact(index)) return false;
+    if (data.channelIndex !== index) return false;
     ({ localNodeId } = data);
     if (checksum === null && !isLastOfJournal(store, index, row)) return false;
     // The channel's checksum does not cover the HTLC rows, so verify the rows against the peer's signatures. Run this check even
@@ -77,23 +76,6 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
 function isLastOfJournal(store: ChannelStore, index: number, row: string): boolean {
   const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
   return last?.entry.stateHash !== undefined && equals(last.entry.stateHash, hashState(row));
-}
-
-function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
-  // Use a generator, so that the journal is not read until `replayChannel` iterates over it. If the journal is
-  // unreadable, `replayChannel` catches the error and reports a failed replay.
-  const entries = (function* () {
-    yield* store.journal(index, store.journalHead(index)?.checkpoint ?? 0, Infinity);
-  })();
-  const replayed = replayChannel(entries);
-  if (replayed.ok && replayed.snapshot.data.channelIndex === index) {
-    // In the journal, each onion is replaced by a placeholder that holds its digest. Restore the real onions from the
-    // HTLC tables. Ignore any stored onion that itself looks like a placeholder, since a peer could have crafted it.
-    const real = store.htlcs.packets().filter((packet) => !isPlaceholder(packet));
-    const packets = new Map(real.map((packet) => [hexOf(placeholderFor(packet)), packet]));
-    return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);
-  }
-  throw damagedError(store.path, `both the row and the journal of the channel with the index ${index} are damaged`);
 }
 
 export const ofAnotherNode = (path: string, nodeId: string): StorageError =>

@@ -26,13 +26,16 @@ export interface JournalRow extends PackedEntries {
 export const checksumOf = (stateHash: Uint8Array): number =>
   new DataView(stateHash.buffer, stateHash.byteOffset).getUint32(0);
 
+/** A row of an earlier version has no checksum. */
+export const matchesChecksum = ({ row, checksum }: Pick<ChannelRow, 'row' | 'checksum'>): boolean =>
+  checksum === null || checksum === checksumOf(hashState(row));
+
 export const channelRows = new RowReader<ChannelRow, ChannelSnapshot>({
   table: 'channels',
   key: ['channel_index'],
   columns: 'channel_index, row, ended, checksum',
   decode(row, database) {
-    if (row.checksum !== null && row.checksum !== checksumOf(hashState(row.row)))
-      throw new InvalidValue('it does not match its checksum');
+    if (!matchesChecksum(row)) throw new InvalidValue('it does not match its checksum');
     const htlcs = new HtlcStore(database);
     if (!htlcs.areIntact(row.channel_index, { afterCorrection: row.ended === 1 }))
       throw new InvalidValue('one of its HTLCs does not match its checksum');

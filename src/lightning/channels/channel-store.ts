@@ -10,6 +10,7 @@ import {
   channelRows,
   checksumOf,
   journalRows,
+  matchesChecksum,
   snapshotOf,
   totalRows,
   type ChannelRow,
@@ -17,6 +18,7 @@ import {
   type JournalRow,
   type TotalsRow,
 } from './channel-rows.ts';
+import { fromJournal } from './from-journal.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { packEntries, placesWith } from './journal-packing.ts';
 import { hashState, rowText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
@@ -83,11 +85,19 @@ export class ChannelStore implements Journals {
       .map(({ channel_index: index }) => index);
   }
 
-  /** Throws `DamagedRowError` if a closed channel is damaged. `checkChannels` verifies the live ones at startup. */
+  /**
+   * Throws `DamagedRowError` if a closed channel is damaged. A live one that was damaged after `checkChannels` comes from
+   * its journal, since a discarded turn would otherwise put wrong values into the running channel.
+   */
   load(channelIndex: number): ChannelSnapshot | undefined {
     const sql = `SELECT ${channelRows.columns} FROM channels WHERE channel_index = ?`;
     const row = this.#database.get<ChannelRow>(sql, channelIndex);
-    return row && (row.ended === 0 ? snapshotOf(row, this.htlcs) : channelRows.one(this.#database, row));
+    if (row?.ended !== 0) return row && channelRows.one(this.#database, row);
+    if (matchesChecksum(row) && this.htlcs.areIntact(channelIndex, { afterCorrection: true }))
+      return snapshotOf(row, this.htlcs);
+    const snapshot = fromJournal(this, channelIndex);
+    reportDamage(this.#database, ['channels', channelIndex], 'it was rebuilt from its journal', true);
+    return snapshot;
   }
 
   /** Like `load`, but returns undefined for a damaged channel. */
