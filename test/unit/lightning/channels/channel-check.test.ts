@@ -57,13 +57,14 @@ describe('the check of the channels at a start', () => {
     ['a changed row', CHANGED_ROW, [0]],
     ['a changed row without a checksum', WITHOUT_CHECKSUM + CHANGED_ROW, [0]],
     ['an unreadable row without a checksum', `${WITHOUT_CHECKSUM} UPDATE channels SET row = '{'`, [0]],
+    ['a flipped bit in the sum, before later commits', 'UPDATE last_commit SET channels = channels + 1', []],
     ['lost HTLCs', 'DELETE FROM htlcs', [0]],
   ])('leaves the true state after %s', (_, sql, repaired) => {
     expect(checkedAfter(sql)).toEqual({ repaired, isAsBefore: true });
   });
 
   it.each([
-    ['UPDATE last_commit SET channels = channels + 1', /missing, or is older/],
+    ['UPDATE last_commit SET channels = channels + 3', /missing, or is older/],
     ['UPDATE channels SET ended = 1', /missing, or is older/],
     [`${CHANGED_ROW} DELETE FROM journal WHERE sequence < 4`, /both the row and the journal/],
   ])('refuses the database after %s', (sql, cause) => {
