@@ -217,9 +217,9 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       ...Object.values(parts.features).flatMap(({ turn }) => turn ?? []),
       parts.moneyFeed,
     ],
+    beforeReset: (error) => parts.database.checkAfter(error),
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing was written or sent');
-      parts.database.checkAfter(error);
       for (const channelIndex of channels.takeReloaded())
         dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
       onchainResolver.update();

@@ -37,6 +37,11 @@ const PAYMENTS_AND_RESTART = [
   { block: 13, kind: 'restart' },
 ];
 
+const DISCARDED_TURN = [
+  { block: 1, kind: 'freeze', peer: 'carol', at: 'update_add_htlc', blocks: 3 },
+  { block: 1, kind: 'receive', from: 'carol', sat: 5_000, count: 1, expiry: 28 },
+];
+
 const SHORT_LIVED = /^(htlc|sweep|invoice_parts|payment_searches|seen_commitments|replaced_inputs)/;
 
 function play(more: readonly object[], afterwards?: (world: World) => Promise<string[]>) {
@@ -56,6 +61,7 @@ it.each([
   ['while HTLCs are claimed on chain', 17, false, []],
   ['while the node runs', 1, true, []],
   ['while the node runs, before more payments and a restart', 1, true, PAYMENTS_AND_RESTART],
+  ['while the node runs, before a discarded turn', 1, true, DISCARDED_TURN],
 ])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block, isRunning, later) => {
   const tried = new Set<string>();
   const faults: string[] = [];

@@ -38,6 +38,8 @@ export interface TurnHandlers {
   readonly others?: readonly Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>[];
   /** Called after a turn is discarded. A discarded turn has written nothing and sent nothing. */
   readonly onDiscarded: (error: unknown) => void;
+  /** Called when a turn is discarded, before the participants reload their state from the database. */
+  readonly beforeReset?: (error: unknown) => void;
   /** Called when an `afterCommit` action throws, which indicates a bug. The remaining actions still run. */
   readonly onReleaseFailed: (error: unknown) => void;
 }
@@ -244,6 +246,7 @@ export class Dispatcher {
       });
     } catch (error) {
       const isRepeated = error instanceof ActorFaultError && works[0]?.isRetry !== true;
+      handlers.beforeReset?.(error);
       for (const participant of participants) participant.reset(isRepeated);
       const runsAgain = ({ discarded, isRetry, mayWait }: Work): boolean =>
         isRetry !== true && (discarded === undefined || (isRepeated && mayWait === true));

@@ -405,9 +405,9 @@ export class ValidatingSigner {
         reset: () => store.reset(),
       },
       others: [this.feed],
+      beforeReset: (error) => database.checkAfter(error),
       onDiscarded: (error) => {
         logger.error({ err: error }, 'a turn was discarded: nothing was written or signed');
-        database.checkAfter(error);
         this.#restore(channels.takeReloaded());
         if (error instanceof StorageError && error.endsTransaction) onFatal(error);
       },

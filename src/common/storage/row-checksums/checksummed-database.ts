@@ -152,9 +152,9 @@ export class ChecksummedDatabase implements Database {
     tasks.after(FIRST_CHECK_MS, () => void check().then(() => tasks.repeat(CHECK_INTERVAL_MS, check)));
   }
 
-  /** A damaged row may be why a turn was discarded, and would make its retry fail too. */
+  /** After a discarded turn, the node reloads its rows and acts on them. A damaged row may also be why the turn failed. */
   checkAfter(error: unknown): void {
-    if (!(error instanceof StorageError)) atOnce(this.check());
+    if (!(error instanceof StorageError && error.endsTransaction)) atOnce(this.check());
   }
 
   /** Like `check`, for one lazy row. */
