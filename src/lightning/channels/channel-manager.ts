@@ -32,7 +32,7 @@ import type { HtlcSlots } from '../fees/htlc-slots.ts';
 import { ChannelFaultError, reasonOf } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelEffectHandlers, type Effects } from './channel-outbox.ts';
-import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
+import { mustLoad, type ChannelStore } from './channel-store.ts';
 import { ChannelTable, type KeysOf } from './channel-table.ts';
 import { checkedSend, eventWhileFrozen } from './checked-send.ts';
 import type { JournalLimits } from './journal.ts';
@@ -331,7 +331,7 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
       } else if (staysConnected && !this.#frozen.has(index)) {
         // The turn failed because of another channel, and will be retried. The retry delivers this channel's messages
         // again, so none are lost and the peer can stay connected.
-        channel.rollBack({ ...stored, value: before.value }, mustHaveJournal(store, index));
+        channel.rollBack({ ...stored, value: before.value }, store.headToContinue(index));
         continue;
       } else {
         this.put(this.#load(index));
@@ -419,7 +419,7 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
       mustLoad(store, index),
       this.#indexes.keysOf(index),
       policy,
-      mustHaveJournal(store, index),
+      store.headToContinue(index),
     );
   }
 

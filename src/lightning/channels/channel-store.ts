@@ -21,7 +21,15 @@ import {
 import { fromJournal } from './from-journal.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { packEntries, placesWith } from './journal-packing.ts';
-import { hashState, rowText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
+import {
+  GENESIS,
+  hashState,
+  rowText,
+  type ChainedEntry,
+  type JournalHead,
+  type Journals,
+  type NewEntry,
+} from './journal.ts';
 import { channelMigrations } from './schema.ts';
 
 export interface StoredRow {
@@ -244,6 +252,13 @@ export class ChannelStore implements Journals {
     );
   }
 
+  /** Returns the head from which a stored channel goes on. If its journal is lost, it goes on after a gap. */
+  headToContinue(channelIndex: number): JournalHead {
+    const head = this.journalHead(channelIndex);
+    if (head === undefined) reportDamage(this.#database, ['journal', channelIndex], 'all its rows are missing');
+    return head ?? { length: 1, hash: GENESIS, checkpoint: undefined };
+  }
+
   /**
    * Counts the entries ever written to all journals, including pruned entries. The query reads only the journal table's
    * keys.
@@ -328,11 +343,4 @@ export function mustLoad(store: Pick<ChannelStore, 'load'>, channelIndex: number
   const snapshot = store.load(channelIndex);
   if (snapshot !== undefined) return snapshot;
   throw new StorageError('storage_damaged', `expected a row for channel ${channelIndex}, got none`);
-}
-
-/** Returns the head of a channel's journal. Throws if there is no journal, since every stored channel must have one. */
-export function mustHaveJournal(store: ChannelStore, channelIndex: number): JournalHead {
-  const head = store.journalHead(channelIndex);
-  if (head !== undefined) return head;
-  throw new StorageError('storage_damaged', `expected a journal for channel ${channelIndex}, got none`);
 }

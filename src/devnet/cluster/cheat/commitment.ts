@@ -8,7 +8,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../../common/storage/database.ts';
-import { ChannelStore, mustHaveJournal, mustLoad } from '../../../lightning/channels/channel-store.ts';
+import { ChannelStore, mustLoad } from '../../../lightning/channels/channel-store.ts';
 import { signedCommitment } from '../../../lightning/channels/channel-wire.ts';
 import { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 
@@ -29,7 +29,7 @@ export function signLatestCommitment(database: Database, signer: Signer, channel
   if (snapshot === undefined || funding === undefined || localSignatures === undefined)
     throw new RunnelError('cheat_failed', `the cheater has no signed commitment of channel ${channelId}`);
   const keys = { node: signer.node, channel: signer.channel(channelIndex), onchain: signer.onchain };
-  const { data, htlcs } = LiveChannel.restore(snapshot, keys, defaultPolicy, mustHaveJournal(store, channelIndex));
+  const { data, htlcs } = LiveChannel.restore(snapshot, keys, defaultPolicy, store.headToContinue(channelIndex));
   const pointOf = (number: number): Uint8Array => keys.channel.perCommitmentPoint(number);
   const request = localCommitment(negotiated(data), htlcs, pointOf, 'latest');
   const transaction = signedCommitment(request, localSignatures.signature, keys, request.commitmentNumber);
