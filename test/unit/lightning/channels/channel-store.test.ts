@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { ChannelStore, mustHaveJournal, mustLoad } from '../../../../src/lightning/channels/channel-store.ts';
+import { ChannelStore, mustLoad } from '../../../../src/lightning/channels/channel-store.ts';
 import { packEntries, placesWith, unpackEntries } from '../../../../src/lightning/channels/journal-packing.ts';
 import { entryText, GENESIS, hashEntry } from '../../../../src/lightning/channels/journal.ts';
 import { fake, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
@@ -46,8 +46,7 @@ describe('the channel store', () => {
     ]);
     store.forget(forgotten.channelIndex);
     expect(added()).toBe(0);
-    for (const must of [mustLoad, mustHaveJournal])
-      expect(thrownBy(() => must(store, forgotten.channelIndex))?.code).toBe('storage_damaged');
+    expect(thrownBy(() => mustLoad(store, forgotten.channelIndex))?.code).toBe('storage_damaged');
   });
 
   it("finds a journal's entries by their bytes, and counts them", () => {
