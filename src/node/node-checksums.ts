@@ -2,6 +2,7 @@
  * Lists the rows of the core that `ChecksummedDatabase` covers. `test/unit/node/table-list.test.ts` says what protects
  * each of the other tables.
  */
+import { RECOMPUTE_SPENT } from '../bitcoin/wallet/schema.ts';
 import { joined } from '../common/joined.ts';
 import { allRows, type ChecksumRules } from '../common/storage/row-checksums/covered-table.ts';
 import type { AnyFeature } from './feature.ts';
@@ -15,7 +16,10 @@ export const CHANNEL_AND_WALLET_CHECKSUMS: ChecksumRules = {
   ...allRows('migrations', 'channel_indexes', 'journal_checkpoints', 'htlc_onions', 'htlc_attributions'),
   ...allRows('chain_tip', 'partial_block', 'missed_blocks', 'seen_commitments', 'missed_htlcs', 'reserve_feerate'),
   ...allRows('sweeps', 'sweep_inputs', 'replaced_inputs', 'subsidies'),
-  ...allRows('wallet_state', 'wallet_scripts', 'wallet_transactions', 'wallet_inputs', 'wallet_outputs'),
+  ...allRows('wallet_state', 'wallet_scripts'),
+  wallet_transactions: { afterCorrection: RECOMPUTE_SPENT },
+  wallet_inputs: { afterCorrection: RECOMPUTE_SPENT },
+  wallet_outputs: { afterCorrection: RECOMPUTE_SPENT },
   ...allRows('wallet_parents', 'wallet_recorded', 'wallet_replaceable', 'wallet_reservations'),
   ...allRows('wallet_chosen', 'wallet_frozen', 'wallet_spending_keys'),
   ...allRows('wallet_cold_addresses', 'wallet_cold_outputs', 'wallet_cold_purposes'),

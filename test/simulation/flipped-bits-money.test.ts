@@ -59,7 +59,7 @@ it.each([
   ['while the channels are open', 1, false, []],
   ['while the first commitment waits for a block', 6, false, []],
   ['while HTLCs are claimed on chain', 17, false, []],
-  ['while the node runs', 1, true, []],
+  ['while the node runs and replaces its sweeps', 6, true, []],
   ['while the node runs, before more payments and a restart', 1, true, PAYMENTS_AND_RESTART],
   ['while the node runs, before a discarded turn', 1, true, DISCARDED_TURN],
 ])('loses nothing to a flipped bit %s', { timeout: 3_600_000 }, async (_, block, isRunning, later) => {

@@ -247,3 +247,7 @@ export const walletMigrations: readonly Migration[] = [
     `,
   },
 ];
+
+/** The triggers that keep `is_spent` miss a row while its key is damaged. */
+export const RECOMPUTE_SPENT = `UPDATE wallet_outputs SET is_spent = NOT is_spent
+  WHERE is_spent <> EXISTS (SELECT 1 FROM wallet_spends s WHERE s.spent_txid = txid AND s.spent_index = output_index)`;

@@ -22,6 +22,7 @@ import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
 /** The first check comes early, since the start has left out the lazy rows. */
 const [FIRST_CHECK_MS, CHECK_INTERVAL_MS] = [60_000, 60 * 60_000];
 const UPDATED = /^\s*UPDATE (?:OR \w+ )?(\w+)/;
+const INSERTED = /^\s*INSERT INTO (\w+)/;
 const WRITES = /^\s*(?:INSERT|UPDATE|DELETE|REPLACE|WITH)\b/;
 
 interface Changes {
@@ -29,6 +30,8 @@ interface Changes {
   readonly names: readonly string[];
   /** The rows that did not match their entries before their first update. `note` is a rowid of `changed_rows`. */
   readonly damaged: readonly { readonly note: number; readonly id: string; readonly difference: number }[];
+  /** The tables in which a row was written that should have had an entry. */
+  readonly withoutEntry: readonly string[];
 }
 
 export class ChecksummedDatabase implements Database {
@@ -38,7 +41,7 @@ export class ChecksummedDatabase implements Database {
   /** False until the database has the table `changed_rows`. */
   #isNoting: boolean;
   #isCovering = false;
-  /** An update in the open transaction has found no row in these tables, perhaps because a key is damaged. */
+  /** In these tables, an update of the open transaction has found no row, or an insert has met one. A key may be damaged. */
   readonly #missed = new Set<string>();
   /** The ids of the entries whose damage is known, and must not keep their rows from being written. */
   readonly #uncorrected = new Set<string>();
@@ -68,11 +71,21 @@ export class ChecksummedDatabase implements Database {
 
   run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number } {
     if (!this.inTransaction && WRITES.test(sql)) return this.transaction(() => this.run(sql, ...parameters));
-    const result = this.#inner.run(sql, ...parameters);
-    const table = result.changes === 0 ? UPDATED.exec(sql)?.[1] : undefined;
-    // Only the unfinished rows of a table are few enough to look through at each such update.
-    if (table !== undefined && this.#tables.rules[table]?.where !== undefined) this.#missed.add(table);
-    return result;
+    try {
+      const result = this.#inner.run(sql, ...parameters);
+      const table = result.changes === 0 ? UPDATED.exec(sql)?.[1] : undefined;
+      // Only the unfinished rows of a table are few enough to look through at each such update.
+      if (table !== undefined && this.#tables.rules[table]?.where !== undefined) this.#missed.add(table);
+      return result;
+    } catch (error) {
+      const table = INSERTED.exec(sql)?.[1] ?? '';
+      const isConflict = error instanceof StorageError && error.code === 'storage_constraint';
+      if (!isConflict || !this.#isCovering || !(table in this.#tables.rules) || this.#orphansOf(table).length === 0)
+        throw error;
+      // A row with a damaged key may be in the way. The whole transaction will fail, so that no channel gets the blame.
+      this.#missed.add(table);
+      return { changes: 0 };
+    }
   }
 
   execute(script: string): void {
@@ -80,7 +93,7 @@ export class ChecksummedDatabase implements Database {
   }
 
   /**
-   * A transaction that has updated a damaged row fails once with `storage_constraint`, and the row is corrected. It may
+   * A transaction that has written a damaged row fails once with `storage_constraint`, and the row is corrected. It may
    * have acted on the wrong value, and would give that value a valid checksum.
    */
   transaction<T>(work: () => T): T {
@@ -91,9 +104,9 @@ export class ChecksummedDatabase implements Database {
         if (!this.#isNoting) return result;
         const changed = this.#changed();
         suspects = [
-          ...changed.damaged.map(({ id }) => id),
-          ...[...this.#missed].flatMap((name) => orphansOf(this, this.#tables.get(name))),
-        ].filter((id) => !this.#uncorrected.has(id));
+          ...changed.damaged.map(({ id }) => id).filter((id) => !this.#uncorrected.has(id)),
+          ...[...new Set([...this.#missed, ...changed.withoutEntry])].flatMap((name) => this.#orphansOf(name)),
+        ];
         if (suspects.length > 0)
           throw new StorageError('storage_constraint', 'a write was undone, since its row was damaged: try again');
         this.#writeChecksums(changed);
@@ -162,6 +175,10 @@ export class ChecksummedDatabase implements Database {
     if (this.#isCovering && !this.inTransaction) this.#repair(suspectsAt(this, this.#tables.get(name), key));
   }
 
+  #orphansOf(name: string): string[] {
+    return orphansOf(this, this.#tables.get(name)).filter((id) => !this.#uncorrected.has(id));
+  }
+
   /** New checksums would hide the damage of a row that was not compared with its old one. */
   #checkBeforeLoss(): void {
     atOnce(this.check({ withLazy: true }));
@@ -176,6 +193,10 @@ export class ChecksummedDatabase implements Database {
         if (isCorrected) this.#uncorrected.delete(damage.entry?.id ?? '');
         return isReported(this, damage, isCorrected) ? { damage, isCorrected } : [];
       });
+      for (const { damage, isCorrected } of found) {
+        const script = isCorrected ? this.#tables.rules[damage.id[0]]?.afterCorrection : undefined;
+        if (script !== undefined) this.#inner.execute(script);
+      }
       this.#writeChecksums(this.#changed());
       return found;
     });
@@ -193,10 +214,11 @@ export class ChecksummedDatabase implements Database {
       const difference = checksum === null ? 0 : crcOf(old ?? '') ^ checksum;
       return difference === 0 ? [] : { note, id, difference };
     });
-    return { names: [...new Set(rows.map(({ name }) => name))], damaged };
+    const withoutEntry = rows.flatMap(({ name, old, checksum }) => (old !== null && checksum === null ? name : []));
+    return { names: [...new Set(rows.map(({ name }) => name))], damaged, withoutEntry };
   }
 
-  #writeChecksums({ names, damaged }: Changes): void {
+  #writeChecksums({ names, damaged }: Omit<Changes, 'withoutEntry'>): void {
     // A row that could not be corrected goes on failing its checksum, since a write may have left its damage in place.
     const differences = new Map(damaged.map(({ note, difference }) => [note, difference]));
     const inner = this.#inner;

@@ -12,6 +12,16 @@ const literalOf = ({ type, bytes }: Cell): string => (type === 'null' ? 'NULL' :
 const hasKey = (table: CoveredTable, key: readonly Cell[]): string =>
   key.map((cell, place) => `t."${table.key[place]}" = ${literalOf(cell)}`).join(' AND ');
 
+/** Returns true if the original value refers to a row that is gone. Its deletion has missed the damaged row. */
+function hasLostParent(database: Database, { name }: CoveredTable, column: string, cell: Cell): boolean {
+  const sql = `SELECT f."table" AS parent,
+      coalesce(f."to", (SELECT name FROM pragma_table_info(f."table") WHERE pk = f.seq + 1)) AS key
+    FROM pragma_foreign_key_list(?) f WHERE f."from" = ?`;
+  return database
+    .all<{ parent: string; key: string }>(sql, name, column)
+    .some(({ parent, key }) => !database.get(`SELECT 1 FROM ${parent} WHERE "${key}" = ${literalOf(cell)}`));
+}
+
 /**
  * Returns false if the row cannot be corrected. The writes are scripts, since a standby compares how many rows any other
  * statement has changed, and its own copy of the row is not damaged.
@@ -26,9 +36,15 @@ export function correct(database: Database, { row, entry, original }: Damage): b
     // The flip has fired no trigger, so its correction must fire none either.
     const sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ?";
     const triggers = database.all<{ name: string; sql: string }>(sql, table.name);
+    const column = table.columns[place] ?? '';
+    const isObsolete = hasLostParent(database, table, column, cell);
+    const write = isObsolete
+      ? `DELETE FROM row_checksums AS c WHERE ${ENTRY_ID} = '${entry.id}'; DELETE FROM ${table.name} AS t`
+      : `UPDATE OR IGNORE ${table.name} AS t SET "${column}" = ${literalOf(cell)}`;
     database.execute(`${triggers.map(({ name }) => `DROP TRIGGER ${name};`).join('')}
-      UPDATE OR IGNORE ${table.name} AS t SET "${table.columns[place]}" = ${literalOf(cell)} WHERE ${hasKey(table, key)};
+      ${write} WHERE ${hasKey(table, key)};
       ${triggers.map((trigger) => `${trigger.sql};`).join('')}`);
+    if (isObsolete) return true;
   }
   const corrected = `FROM ${table.name} t WHERE ${hasKey(table, keyIn(row, original))}`;
   const checksum = crcOf(bytesOf(original));

@@ -17,6 +17,8 @@ export interface ChecksumRule {
   readonly lazy?: string;
   /** The checksum covers only these columns, which must include the key (default: all). */
   readonly columns?: readonly string[];
+  /** This script runs after a correction. It recomputes the values that a write may have derived from the damaged row. */
+  readonly afterCorrection?: string;
 }
 
 export type ChecksumRules = Readonly<Record<string, ChecksumRule>>;
@@ -26,7 +28,8 @@ export const allRows = (...tables: readonly string[]): ChecksumRules =>
 
 /**
  * `list` is the name of the row's table, and ends with `LAZY` if the startup check skips the row. A key may be of any type,
- * and its suffix only lets `Database` read all integers. `old` has the covered bytes of a row before an update.
+ * and its suffix only lets `Database` read all integers. `old` has the covered bytes of a row before an update. It is
+ * empty if an insert or a delete has found a row without its entry, or an entry without its row.
  */
 export const CHECKSUM_TABLES = `
   CREATE TABLE IF NOT EXISTS row_checksums (
@@ -106,16 +109,18 @@ export class CoveredTable {
       `INSERT INTO changed_rows SELECT '${name}', ${this.keyOf(row)}, ${old}`;
     const valuesOf = (row: string): string => `(${columns.map((column) => `${row}."${column}"`).join()})`;
     const isChanged = this.#rule.columns ? ` AND ${valuesOf('OLD')} IS NOT ${valuesOf('NEW')}` : '';
-    // If a row's key is damaged, an upsert adds a second row. Empty old bytes make that count as a write to a damaged row.
-    const isMissing = `EXISTS (SELECT 1 FROM row_checksums
-        WHERE list IN ('${name}', '${name}${LAZY}') AND (k0_u64, k1_u64, k2_u64) = (${this.keyOf('+NEW')}))
-      AND NOT EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}))`;
+    const hasEntry = (row: string): string => `EXISTS (SELECT 1 FROM row_checksums
+      WHERE list IN ('${name}', '${name}${LAZY}') AND (k0_u64, k1_u64, k2_u64) = (${this.keyOf(`+${row}`)}))`;
+    const isMissing = `${hasEntry('NEW')} AND NOT EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}))`;
+    // A damaged key parts a row from its entry. An upsert would then add a second row, and a delete would leave the entry.
     return `
       ${trigger}_missing BEFORE INSERT ON ${name} WHEN ${isMissing} BEGIN ${note('NEW', "x''")}; END;
       ${trigger} AFTER INSERT ON ${name} WHEN ${this.isCovered('NEW')} BEGIN ${note('NEW')}; END;
-      ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')} BEGIN ${note('OLD')}; END;
+      ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')}
+        BEGIN ${note('OLD', `iif(${hasEntry('OLD')}, NULL, x'')`)}; END;
       ${trigger}_update AFTER UPDATE ON ${name} WHEN (${this.isCovered('OLD')} OR ${this.isCovered('NEW')})${isChanged}
-        BEGIN ${note('OLD', this.#bytesOf('OLD'))}; ${note('NEW')} WHERE (${this.keyOf('OLD')}) <> (${this.keyOf('NEW')}); END;
+        BEGIN ${note('OLD', `iif(${this.isCovered('OLD')}, ${this.#bytesOf('OLD')}, NULL)`)};
+          ${note('NEW')} WHERE (${this.keyOf('OLD')}) <> (${this.keyOf('NEW')}); END;
       ${note('t')} FROM ${name} t WHERE ${this.isCovered()};`;
   }
 }

@@ -113,6 +113,32 @@ describe('one flipped bit', () => {
     ]);
   });
 
+  it.each([
+    ['a delete leaves its checksum behind', "DELETE FROM utxos WHERE txid = 'aa'"],
+    ['an update gives it a second checksum', "UPDATE utxos SET note = 'new' WHERE txid = 'aa'"],
+    ['it keeps another row out', "INSERT INTO utxos VALUES ('aa', 4, 1, NULL, NULL)"],
+  ])('is corrected in a key before %s', (_, sql) => {
+    const { file, database, reports } = filled();
+    flip(file, 'utxos', 'place', '4', "txid = 'aa'");
+    expect(() => database.run(sql)).toThrow('its row was damaged');
+    expect(database.run(sql).changes).toBe(1);
+    atOnce(database.check());
+    expect(reports).toEqual(['utxos/aa/0: one bit was flipped']);
+  });
+
+  it('in a foreign key does not keep a row beyond the deletion of its parent', () => {
+    const { file } = filled();
+    const { database, reports } = opened(file, { ...RULES, parts: {} });
+    const sql = `CREATE TABLE wholes (id TEXT PRIMARY KEY) STRICT; INSERT INTO wholes VALUES ('a'), ('b');
+      CREATE TABLE parts (id TEXT PRIMARY KEY REFERENCES wholes ON DELETE CASCADE, text TEXT) STRICT;
+      INSERT INTO parts VALUES ('a', 'one'), ('b', 'two');`;
+    database.migrate('parts', [{ name: 'parts', sql }]);
+    flip(file, 'parts', 'id', "'e'", "id = 'a'");
+    database.run("DELETE FROM wholes WHERE id = 'a'");
+    for (const _ of [1, 2]) atOnce(database.check());
+    expect([reports, file.all('SELECT id FROM parts')]).toEqual([['parts/a: one bit was flipped'], [{ id: 'b' }]]);
+  });
+
   it('is corrected within an hour while the node runs', async () => {
     const { file, database, reports } = filled();
     const clock = new VirtualClock();

@@ -12,8 +12,17 @@ import { accountOf, isZeroFee, netMsat, type Evidence } from './evidence.ts';
 
 type Comparison = readonly [what: string, gotMsat: Msat, leastMsat: Msat, mostMsat?: Msat];
 
-export function recordFaults(evidence: Evidence): string[] {
+function mismatch(name: string, [what, gotMsat, leastMsat, mostMsat = leastMsat]: Comparison): string[] {
+  const expected = leastMsat === mostMsat ? leastMsat : `${leastMsat} to ${mostMsat}`;
+  return leastMsat <= gotMsat && gotMsat <= mostMsat
+    ? []
+    : [`${name}: ${what} is ${gotMsat} msat, expected ${expected}`];
+}
+
+/** A damaged record excuses the books and the feed, but not the wallet. */
+export function recordFaults(evidence: Evidence, hasDamagedRecord = false): string[] {
   const { owner, statement, holdings, deeds } = evidence;
+  if (hasDamagedRecord) return mismatch(owner.name, coinsComparison(evidence));
   const { books, entries, events } = statement;
   const walletMsat = toMsat(holdings.walletSat);
   const closingMsat = (name: string): Msat => books.accounts.find(({ account }) => account === name)?.closingMsat ?? 0n;
@@ -88,12 +97,7 @@ export function recordFaults(evidence: Evidence): string[] {
     ([, hashes]) => [...hashes].filter((hash) => paid.has(hash)).length > 1,
   );
   return [
-    ...comparisons.flatMap(([what, gotMsat, leastMsat, mostMsat = leastMsat]) => {
-      const expected = leastMsat === mostMsat ? leastMsat : `${leastMsat} to ${mostMsat}`;
-      return leastMsat <= gotMsat && gotMsat <= mostMsat
-        ? []
-        : `${owner.name}: ${what} is ${gotMsat} msat, expected ${expected}`;
-    }),
+    ...comparisons.flatMap((each) => mismatch(owner.name, each)),
     ...statement.channels.flatMap(({ data }) => zeroFeeFaults(owner.name, data)),
     ...untold.map((hash) => `${owner.name}: the event log lacks a payment, ${hash.slice(0, 8)}`),
     ...evidence.payments.flatMap(({ amp, incoming, number }) =>

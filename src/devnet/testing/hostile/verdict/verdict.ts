@@ -76,7 +76,7 @@ export function judge(evidence: Evidence): Verdict {
     ...left.flatMap(({ kind, amountSat }) =>
       amountSat < SWEEPABLE_SAT ? [] : `${name} never swept its ${kind} of ${amountSat} sat`,
     ),
-    ...(name === VICTIM && evidence.faults.disk.hasDamagedRecord ? [] : recordFaults(evidence)),
+    ...recordFaults(evidence, name === VICTIM && evidence.faults.disk.hasDamagedRecord),
     ...requestFaults(evidence),
     ...(owner.node.channels.hasFrozen ? [`a channel of ${name} is frozen`] : []),
   ];
