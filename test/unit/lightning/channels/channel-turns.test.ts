@@ -30,7 +30,7 @@ function managing(scene = 'normal', options: object = {}) {
   const store: Fake = {
     indexes: (which: string) => (which === 'live' ? [0] : []),
     load: (index: number) => (index === 0 ? storedAt(scene).snapshot : undefined),
-    journalHead: () => HEAD,
+    headToContinue: () => HEAD,
     nextIndex: () => 1,
     htlcs: { save: vi.fn(), past: vi.fn() },
     ...Object.fromEntries(['save', 'append', 'forget', 'pruneJournal', 'saveNextIndex'].map((name) => [name, vi.fn()])),
