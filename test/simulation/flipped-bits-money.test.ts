@@ -44,12 +44,12 @@ const DISCARDED_TURN = [
 
 const SHORT_LIVED = /^(htlc|sweep|invoice_parts|payment_searches|seen_commitments|replaced_inputs)/;
 
-function play(more: readonly object[], afterwards?: (world: World) => Promise<string[]>) {
+function play(more: readonly object[], afterwards?: (world: World) => Promise<string[]>, settings = {}) {
   const moves = [...MOVES, ...more].map((move) => ({ ...move, pauseMs: 1_000 }));
   const sequence = { seed: 1, layout: 5, dishonest: ['alice', 'dave'], coinsSat: [500_000, 3_000_000, 3_000_000] };
   const climate = { usualPerKw: 2_500, floorPercent: 0 };
   return playLife(
-    sequenceSchema.parse({ ...sequence, isChangeUnconfirmed: false, climate, isPlayedOut: false, moves }),
+    sequenceSchema.parse({ ...sequence, ...settings, isChangeUnconfirmed: false, climate, isPlayedOut: false, moves }),
     {},
     afterwards,
   );
@@ -82,4 +82,21 @@ it.each([
   }
   expect(faults).toEqual([]);
   expect(tried.size).toBeGreaterThan(10);
+});
+
+it.each(['hash', 'bytes'])('names a flipped %s of a header at a light node, and loses nothing', async (column) => {
+  const members = [{ name: 'bob', isHonest: true, isLight: true, coinsSat: [] }];
+  for (let draw = DRAW; draw < DRAW + 16 / STEP; draw++) {
+    const outcome = await play([{ block: 7, kind: 'flipBit', table: 'headers', column, draw }], undefined, {
+      members,
+    });
+    expect([outcome.faults, outcome.tolerated, outcome.effects?.flipBit], outcome.story).toEqual([[], [], 1]);
+  }
+});
+
+it('follows the chain after a bit of a header has flipped in a running light node', async () => {
+  const flip = { block: 7, kind: 'flipBit', table: 'headers', column: 'hash', draw: 51, isRunning: true };
+  const members = [{ name: 'bob', isHonest: true, isLight: true, coinsSat: [] }];
+  const outcome = await play([flip, { block: 9, kind: 'reorg', depth: 2, peer: 'alice' }], undefined, { members });
+  expect([outcome.faults, outcome.effects?.flipBit], outcome.story).toEqual([[], 1]);
 });

@@ -73,6 +73,8 @@ export interface LightBackend {
   peers(): readonly BitcoinPeerInfo[];
   /** True on a custom signet, where our hard-coded block heights for the default signet do not apply. */
   readonly isCustomSignet?: boolean;
+  /** True if the start has discarded the stored headers. */
+  readonly hadDamagedHeaders?: boolean;
 }
 
 /** The node's interface to its chain backend, with typed and validated results. */

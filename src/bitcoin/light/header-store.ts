@@ -1,28 +1,60 @@
-import { readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
+import { HEADER_BYTES, readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { atomically, type Database } from '../../common/storage/database.ts';
 import type { BlockRef } from '../chain/chain.ts';
 import { SAMPLED_BLOCKS, type FeeSample } from './fee-estimator.ts';
 import type { BitcoinNetwork } from './networks.ts';
 
+const PAGE_ROWS = 2_000;
+/** The newest headers stay in memory, since one that the disk damages after the start would stall the node. */
+const RECENT_HEADERS = 288;
+
+/** Headers need no checksum, since each must have its hash, and name the one below it. */
+function isChain(database: Database, checkpoint: BlockRef): boolean {
+  const sql = `SELECT * FROM headers WHERE height > ? ORDER BY height LIMIT ${PAGE_ROWS}`;
+  for (let below: BlockRef | undefined; ;) {
+    const rows = database.all<BlockRef & { bytes: Uint8Array }>(sql, below?.height ?? Number.MIN_SAFE_INTEGER);
+    for (const row of rows) {
+      if (row.bytes.length !== HEADER_BYTES) return false;
+      const { hash, previousHash } = readHeader(row.bytes);
+      if (hash !== row.hash || (hash === checkpoint.hash && row.height !== checkpoint.height)) return false;
+      if (below !== undefined && (previousHash !== below.hash || row.height !== below.height + 1)) return false;
+      below = row;
+    }
+    if (rows.length < PAGE_ROWS) return true;
+  }
+}
+
 /** Keeps the headers of the best chain from the checkpoint on, and what the fees of its newest blocks were. */
 export class HeaderStore {
   /** The lowest height that has a header. */
   readonly firstHeight: number;
+  /** True if the stored headers were damaged, so that the peers must send them again. */
+  readonly wasDamaged: boolean;
   readonly #database: Database;
   #tip: BlockRef;
+  /** The last of these is the tip. */
+  #recent: Header[];
 
   constructor(database: Database, { checkpoint }: BitcoinNetwork) {
     this.#database = database;
     const edge = (order: string): BlockRef | undefined =>
       database.get(`SELECT height, hash FROM headers ORDER BY height ${order} LIMIT 1`);
     const header = readHeader(bytesOf(checkpoint.header));
+    this.wasDamaged = !isChain(database, { height: checkpoint.height, hash: header.hash });
+    if (this.wasDamaged) database.run('DELETE FROM headers');
     // A store that began at the checkpoint of an earlier version keeps that.
     const first = edge('ASC');
     if (first === undefined) this.#insert(checkpoint.height, header);
     this.firstHeight = first?.height ?? checkpoint.height;
     const { height, hash } = edge('DESC') ?? { height: checkpoint.height, hash: header.hash };
     this.#tip = { height, hash };
+    this.#recent = this.#stored(height - RECENT_HEADERS, height);
+  }
+
+  /** The highest header that is not in memory has this height. */
+  get #oldHeight(): number {
+    return this.#tip.height - this.#recent.length;
   }
 
   get tip(): BlockRef {
@@ -30,18 +62,20 @@ export class HeaderStore {
   }
 
   at(height: number): Header | undefined {
-    const row = this.#database.get<{ bytes: Uint8Array }>('SELECT bytes FROM headers WHERE height = ?', height);
-    return row && readHeader(row.bytes);
+    return this.#between(height - 1, height)[0];
   }
 
   /** Returns the hashes from one height up to another, both included. */
   hashes(from: number, to: number): string[] {
     const sql = 'SELECT hash FROM headers WHERE height BETWEEN ? AND ? ORDER BY height';
-    return this.#database.all<{ hash: string }>(sql, from, to).map(({ hash }) => hash);
+    const old = this.#database.all<{ hash: string }>(sql, from, Math.min(to, this.#oldHeight));
+    return [...old, ...this.#between(Math.max(from - 1, this.#oldHeight), to)].map(({ hash }) => hash);
   }
 
   /** Returns undefined for a block that is not on the best chain. */
   heightOf(hash: string): number | undefined {
+    const place = this.#recent.findLastIndex((header) => header.hash === hash);
+    if (place >= 0) return this.#oldHeight + 1 + place;
     return this.#database.get<{ height: number }>('SELECT height FROM headers WHERE hash = ?', hash)?.height;
   }
 
@@ -81,14 +115,17 @@ export class HeaderStore {
   replaceAbove(height: number, headers: readonly Header[]): void {
     const database = this.#database;
     atomically(database, () => {
-      for (const { hash, previousHash } of this.#above(height))
+      for (const { hash, previousHash } of this.#between(height, this.#tip.height))
         database.run('INSERT OR IGNORE INTO stale_headers VALUES (?, ?)', hash, previousHash);
       database.run('DELETE FROM headers WHERE height > ?', height);
       database.run('DELETE FROM fee_samples WHERE height > ?', height);
       for (const [i, header] of headers.entries()) this.#insert(height + 1 + i, header);
     });
     const last = headers.at(-1);
-    if (last !== undefined) this.#tip = { height: height + headers.length, hash: last.hash };
+    if (last === undefined) return;
+    const kept = this.#between(Math.max(height - RECENT_HEADERS, this.#oldHeight), height);
+    this.#recent = [...kept, ...headers].slice(-RECENT_HEADERS);
+    this.#tip = { height: height + headers.length, hash: last.hash };
   }
 
   addSample({ height, feeratePerKw, weight }: FeeSample): void {
@@ -104,9 +141,16 @@ export class HeaderStore {
     return this.#database.all('SELECT height, feerate_per_kw AS feeratePerKw, weight FROM fee_samples ORDER BY height');
   }
 
-  #above(height: number): Header[] {
-    const rows = this.#database.all<{ bytes: Uint8Array }>('SELECT bytes FROM headers WHERE height > ?', height);
-    return rows.map(({ bytes }) => readHeader(bytes));
+  /** Returns the headers above one height, up to and including another. */
+  #between(above: number, to: number): Header[] {
+    const old = this.#oldHeight;
+    const recent = this.#recent.slice(Math.max(above - old, 0), Math.max(to - old, 0));
+    return above < old ? [...this.#stored(above, Math.min(to, old)), ...recent] : recent;
+  }
+
+  #stored(above: number, to: number): Header[] {
+    const sql = 'SELECT bytes FROM headers WHERE height > ? AND height <= ? ORDER BY height';
+    return this.#database.all<{ bytes: Uint8Array }>(sql, above, to).map(({ bytes }) => readHeader(bytes));
   }
 
   #insert(height: number, { hash, bytes }: Header): void {

@@ -67,6 +67,7 @@ export class LightChain implements Chain {
       fateOf: (txid) => this.#relay.fateOf(txid),
       peers: () =>
         peers().map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
+      hadDamagedHeaders: store.wasDamaged,
       isCustomSignet: network.name === 'signet' && network.checkpoint.height === 0,
     };
     this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });

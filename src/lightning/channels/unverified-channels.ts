@@ -19,6 +19,7 @@ import {
 import { unsecuredSat } from '../../../machines/onchain/claims.ts';
 import { maxOf } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
@@ -58,6 +59,7 @@ interface Parts {
 }
 
 type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'> & {
+  readonly chain?: Pick<Chain, 'light'>;
   readonly signer?: Pick<LightningOptions['signer'], 'isRemote'>;
 };
 
@@ -347,6 +349,8 @@ export class UnverifiedChannels {
     const { alarms, repairedIndexes } = this.#parts;
     const rows = `the rows of ${repairedIndexes.length} of its channels were damaged, and were rebuilt from their journals`;
     const repairs = [this.#options.repaired ?? [], repairedIndexes.length > 0 ? rows : []].flat();
+    if (this.#options.chain?.light?.hadDamagedHeaders === true)
+      repairs.push('its block headers were damaged, so the node fetches them again');
     if (repairs.length > 0)
       alarms.raise('storage_repaired', 'database', { message: `the database was repaired: ${repairs.join('; ')}` });
   }

@@ -21,7 +21,7 @@ const whole = (tables: string): Record<string, Records> =>
 const CACHES = whole(`
   gossip_channels gossip_nodes gossip_updates gossip_image peer_channel_updates peers_said gossip_changed_channels
   gossip_changed_nodes liquidity liquidity_nodes rates wallet_block_times backup_copies sent_backups peer_blobs
-  compaction
+  compaction stale_headers fee_samples bitcoin_addresses
 `);
 
 /** These tell what has happened. docs/operating/backup.md names the limits that still read some of them. */
