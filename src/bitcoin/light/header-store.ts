@@ -1,35 +1,19 @@
-import { HEADER_BYTES, readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
+import { readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { atomically, type Database } from '../../common/storage/database.ts';
 import type { BlockRef } from '../chain/chain.ts';
+import { correctHeaders, headerOf, isChain, type HeaderRow } from './damaged-headers.ts';
 import { SAMPLED_BLOCKS, type FeeSample } from './fee-estimator.ts';
 import type { BitcoinNetwork } from './networks.ts';
 
-const PAGE_ROWS = 2_000;
-/** The newest headers stay in memory, since one that the disk damages after the start would stall the node. */
+/** The newest headers stay in memory, where the disk cannot damage their heights or their order. */
 const RECENT_HEADERS = 288;
-
-/** Headers need no checksum, since each must have its hash, and name the one below it. */
-function isChain(database: Database, checkpoint: BlockRef): boolean {
-  const sql = `SELECT * FROM headers WHERE height > ? ORDER BY height LIMIT ${PAGE_ROWS}`;
-  for (let below: BlockRef | undefined; ;) {
-    const rows = database.all<BlockRef & { bytes: Uint8Array }>(sql, below?.height ?? Number.MIN_SAFE_INTEGER);
-    for (const row of rows) {
-      if (row.bytes.length !== HEADER_BYTES) return false;
-      const { hash, previousHash } = readHeader(row.bytes);
-      if (hash !== row.hash || (hash === checkpoint.hash && row.height !== checkpoint.height)) return false;
-      if (below !== undefined && (previousHash !== below.hash || row.height !== below.height + 1)) return false;
-      below = row;
-    }
-    if (rows.length < PAGE_ROWS) return true;
-  }
-}
 
 /** Keeps the headers of the best chain from the checkpoint on, and what the fees of its newest blocks were. */
 export class HeaderStore {
   /** The lowest height that has a header. */
   readonly firstHeight: number;
-  /** True if the stored headers were damaged, so that the peers must send them again. */
+  /** True if the stored headers were damaged, and had to be corrected or deleted. */
   readonly wasDamaged: boolean;
   readonly #database: Database;
   #tip: BlockRef;
@@ -42,7 +26,12 @@ export class HeaderStore {
       database.get(`SELECT height, hash FROM headers ORDER BY height ${order} LIMIT 1`);
     const header = readHeader(bytesOf(checkpoint.header));
     this.wasDamaged = !isChain(database, { height: checkpoint.height, hash: header.hash });
-    if (this.wasDamaged) database.run('DELETE FROM headers');
+    if (this.wasDamaged)
+      atomically(database, () => {
+        const corrected = correctHeaders(database);
+        database.run('DELETE FROM headers');
+        for (const each of corrected) this.#insert(each.height, each.header);
+      });
     // A store that began at the checkpoint of an earlier version keeps that.
     const first = edge('ASC');
     if (first === undefined) this.#insert(checkpoint.height, header);
@@ -67,9 +56,7 @@ export class HeaderStore {
 
   /** Returns the hashes from one height up to another, both included. */
   hashes(from: number, to: number): string[] {
-    const sql = 'SELECT hash FROM headers WHERE height BETWEEN ? AND ? ORDER BY height';
-    const old = this.#database.all<{ hash: string }>(sql, from, Math.min(to, this.#oldHeight));
-    return [...old, ...this.#between(Math.max(from - 1, this.#oldHeight), to)].map(({ hash }) => hash);
+    return this.#between(from - 1, to).map(({ hash }) => hash);
   }
 
   /** Returns undefined for a block that is not on the best chain. */
@@ -149,8 +136,8 @@ export class HeaderStore {
   }
 
   #stored(above: number, to: number): Header[] {
-    const sql = 'SELECT bytes FROM headers WHERE height > ? AND height <= ? ORDER BY height';
-    return this.#database.all<{ bytes: Uint8Array }>(sql, above, to).map(({ bytes }) => readHeader(bytes));
+    const sql = 'SELECT * FROM headers WHERE height > ? AND height <= ? ORDER BY height';
+    return this.#database.all<HeaderRow>(sql, above, to).map((row) => headerOf(row) ?? readHeader(row.bytes));
   }
 
   #insert(height: number, { hash, bytes }: Header): void {

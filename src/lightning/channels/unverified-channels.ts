@@ -350,7 +350,7 @@ export class UnverifiedChannels {
     const rows = `the rows of ${repairedIndexes.length} of its channels were damaged, and were rebuilt from their journals`;
     const repairs = [this.#options.repaired ?? [], repairedIndexes.length > 0 ? rows : []].flat();
     if (this.#options.chain?.light?.hadDamagedHeaders === true)
-      repairs.push('its block headers were damaged, so the node fetches them again');
+      repairs.push('its block headers were damaged, and were corrected or are being fetched again');
     if (repairs.length > 0)
       alarms.raise('storage_repaired', 'database', { message: `the database was repaired: ${repairs.join('; ')}` });
   }

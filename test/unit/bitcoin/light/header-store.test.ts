@@ -35,12 +35,24 @@ it('keeps sound headers', () => {
 it.each([
   [2_100, 'height = 4196 WHERE height = 2100'],
   [5, 'height = -125 WHERE height = 3'],
-  [0, 'height = 1'],
+  [5, 'height = 64 WHERE height = 0'],
   [5, "hash = 'x' || substr(hash, 2) WHERE height = 5"],
-  [5, "bytes = x'00' WHERE height = 2"],
-])('begins at the checkpoint again, with %i headers and %s', (count, change) => {
+  [5, "hash = substr(hash, 1, 63) || 'x' WHERE height = 0"],
+  [5, "bytes = unhex(substr(hex(bytes), 1, 158) || '80') WHERE height = 2"],
+])('corrects one value among %i headers: %s', (count, change) => {
   const store = reopened(count, `UPDATE headers SET ${change}`);
-  expect(store).toMatchObject({ wasDamaged: true, firstHeight: 0, tip: { height: 0 } });
+  expect([store.wasDamaged, store.firstHeight]).toEqual([true, 0]);
+  expect(store.hashes(0, count + 1)).toEqual(reopened(count, 'SELECT 1').hashes(0, count));
+  expect(store.tip.height).toBe(count);
+});
+
+it.each([
+  [0, 'UPDATE headers SET height = 1'],
+  [5, "UPDATE headers SET bytes = x'00' WHERE height = 2"],
+  [5, "UPDATE headers SET bytes = unhex(substr(hex(bytes), 1, 158) || '81') WHERE height = 2"],
+  [5, 'DELETE FROM headers WHERE height = 3'],
+])('begins at the checkpoint again, with %i headers and %s', (count, sql) => {
+  expect(reopened(count, sql)).toMatchObject({ wasDamaged: true, firstHeight: 0, tip: { height: 0 } });
 });
 
 it('answers alike from memory and from disk, also after reorgs of any depth', () => {
