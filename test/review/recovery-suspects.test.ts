@@ -29,10 +29,18 @@ it.each([
   expect(suspects.review(sweep, undefined, false)).toBe(false);
 });
 
+const sourcesOf = (...ids: number[]) => walletInputsOf(sweepOf([], ids)).map((utxo) => ({ utxo }));
+
 it('lets all claims avoid a UTXO of an invalid transaction, until a sweep with it is accepted', () => {
   const suspects = new SuspectUtxos();
   suspects.review(sweepOf([1], [11, 12]), rejected('other', { reason: 'mempool-script-verify-flag-failed' }), false);
   expect(suspects.markedIn(claimJob([claimOf(3)])).suspects).toEqual([walletInputsOf(sweepOf([1], [11, 12]))]);
   suspects.review(sweepOf([2], [12]), undefined, false);
-  expect(suspects.invalid).toEqual(walletInputsOf(sweepOf([1], [11])));
+  expect(suspects.ranked(sourcesOf(11, 12))).toEqual([sourcesOf(12), sourcesOf(11)]);
+});
+
+it('splits a suspect UTXO only until its split has been rejected too', () => {
+  const suspects = new SuspectUtxos();
+  suspects.review(sweepOf([], [11]), rejected('other', { reason: 'mempool-script-verify-flag-failed' }), false);
+  expect(suspects.ranked(sourcesOf(11, 12))).toEqual([sourcesOf(12), []]);
 });

@@ -28,11 +28,21 @@ export class SuspectUtxos {
   #wrong: Outpoint[] = [];
   #height = 0;
   #verified: Outpoint[] = [];
+  /** These UTXOs were in an invalid transaction, and in no accepted one since. All claims and splits prefer others. */
   #invalid: Outpoint[] = [];
+  /** A split has no other input, so these UTXOs are certainly at fault. */
+  #unsplittable: Outpoint[] = [];
 
-  /** These UTXOs were in an invalid transaction, and in no accepted one since. All claims and splits avoid them. */
-  get invalid(): readonly Outpoint[] {
-    return this.#invalid;
+  /**
+   * Returns the candidates for a split that are above suspicion, and then those that are a last resort. A claim can be
+   * invalid by its own input, and must not keep a sound UTXO from all other claims.
+   */
+  ranked<Source extends { readonly utxo: Outpoint }>(sources: readonly Source[]): Source[][] {
+    const isAmong = (utxos: readonly Outpoint[], { utxo }: Source): boolean => without([utxo], utxos).length === 0;
+    return [
+      sources.filter((each) => !isAmong(this.#invalid, each)),
+      sources.filter((each) => isAmong(this.#invalid, each) && !isAmong(this.#unsplittable, each)),
+    ];
   }
 
   /** Returns true if the rejection is not worth waiting out, since the sweep needs other UTXOs. */
@@ -50,8 +60,10 @@ export class SuspectUtxos {
       const { utxos: known = [], rejections = 0, alarm = text } = this.#byClaim.get(key) ?? {};
       this.#byClaim.set(key, { utxos: [...known, ...without(utxos, known)], rejections: rejections + 1, alarm });
     }
-    if (text !== undefined) this.#invalid.push(...without(utxos, this.#invalid));
-    return text !== undefined;
+    if (text === undefined) return false;
+    this.#invalid.push(...without(utxos, this.#invalid));
+    if (sweep.claimed.length === 0) this.#unsplittable.push(...without(utxos, this.#unsplittable));
+    return true;
   }
 
   /**
@@ -78,7 +90,7 @@ export class SuspectUtxos {
   begin({ claims, height }: Round): void {
     if (height !== this.#height) [this.#height, this.#wrong] = [height, []];
     for (const key of this.#byClaim.keys()) if (!claims.has(key)) this.#byClaim.delete(key);
-    if (claims.size === 0) [this.#verified, this.#invalid] = [[], []];
+    if (claims.size === 0) [this.#verified, this.#invalid, this.#unsplittable] = [[], [], []];
   }
 
   /**

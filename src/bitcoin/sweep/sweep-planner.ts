@@ -190,7 +190,7 @@ export class SweepPlanner {
     }
     for (const sweep of last) yield this.#improve(sweep, round);
     const bump: BumpSweep = (sweep, perKw, extraSat) => this.#bumpSweep(sweep, perKw, extraSat, round);
-    supply?.provide([...this.#shortages.values()], round, bump, this.suspects.invalid);
+    supply?.provide([...this.#shortages.values()], round, bump, this.suspects);
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
       yield* attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);

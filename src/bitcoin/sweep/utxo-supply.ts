@@ -4,7 +4,6 @@ import { WalletError } from '../wallet/errors.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../wallet/fee-reserve.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import { paysSingles } from '../wallet/singles.ts';
-import { without } from '../wallet/utxo-set.ts';
 import { FEERATE_MULTIPLE } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import {
@@ -33,6 +32,7 @@ import {
   unaffordableAnchors,
   wouldTieUpReserve,
 } from './spending-rules.ts';
+import { SuspectUtxos } from './suspect-utxos.ts';
 import type { SweepBook } from './sweep-book.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
@@ -150,9 +150,14 @@ export class UtxoSupply {
 
   /**
    * Splits a wallet UTXO to fund the urgent sweeps in `shortages`. If an earlier split transaction is still
-   * unconfirmed, fee-bumps that transaction instead. The `invalid` UTXOs are never split.
+   * unconfirmed, fee-bumps that transaction instead.
    */
-  provide(shortages: readonly Shortage[], round: Round, bumpSweep: BumpSweep, invalid: readonly Outpoint[] = []): void {
+  provide(
+    shortages: readonly Shortage[],
+    round: Round,
+    bumpSweep: BumpSweep,
+    suspects: SuspectUtxos = new SuspectUtxos(),
+  ): void {
     const { height, estimates } = round;
     const preferred = shortages.filter(({ job }) => hasPriority(job, round));
     const urgent = preferred.length > 0 ? preferred : shortages.filter(({ job }) => isUrgent(job.deadline, height));
@@ -177,13 +182,13 @@ export class UtxoSupply {
       // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
       // sweep.
       const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length, wallet.reserve));
-      const sources = this.#sources(first, wantedPieces, round).filter(
-        ({ utxo, holder }) => !spared.has(holder) && without([utxo], invalid).length > 0,
-      );
-      for (const source of sources)
-        if (this.#split(source, this.#estimate(source, first.job, round), budgetSat, height)) return;
-      // A split must outbid a sweep's whole fee, which can exceed the budget. A fee bump costs only the difference.
-      if (spared.size === 0) for (const { holder } of sources) if (hurry(holder)) return;
+      const candidates = this.#sources(first, wantedPieces, round).filter(({ holder }) => !spared.has(holder));
+      for (const sources of suspects.ranked(candidates)) {
+        for (const source of sources)
+          if (this.#split(source, this.#estimate(source, first.job, round), budgetSat, height)) return;
+        // A split must outbid a sweep's whole fee, which can exceed the budget. A fee bump costs only the difference.
+        if (spared.size === 0) for (const { holder } of sources) if (hurry(holder)) return;
+      }
       return;
     }
     if (split.madeHeight < height) this.#bumpSplit(split, urgent, budgetSat, round);
