@@ -9,7 +9,9 @@ import { channelOf } from '../harness/endings/endings.ts';
 import { pairOf, restart } from '../harness/losses/attacks.ts';
 import { Bench } from '../harness/signer/bench.ts';
 
-const flipOf = (table: string, column: string, value: string, where = '1') => [{ table, column, value, where, name: '' }];
+const flipOf = (table: string, column: string, value: string, where = '1') => [
+  { table, column, value, where, name: '' },
+];
 const BALANCE = flipOf('channels', 'row', `replace(row, '"toLocalMsat":{"$n":"1', '"toLocalMsat":{"$n":"3')`);
 
 it('names a channel that the start of a validating signer has rebuilt from its journal', async () => {
@@ -18,7 +20,8 @@ it('names a channel that the start of a validating signer has rebuilt from its j
   const { bench, ours } = await Bench.withChannels();
   const { toLocalMsat } = bench.channel(ours).data;
   const database = () => cover.mock.contexts.at(-1) as ChecksummedDatabase;
-  const isFlipped = () => database().get(`SELECT 1 FROM channels WHERE row LIKE '%"toLocalMsat":{"$n":"3%'`) !== undefined;
+  const isFlipped = () =>
+    database().get(`SELECT 1 FROM channels WHERE row LIKE '%"toLocalMsat":{"$n":"3%'`) !== undefined;
   applyFlips(database(), BALANCE);
   expect(isFlipped()).toBe(true);
   await bench.restart();
@@ -35,7 +38,9 @@ it('skips or corrects a channel whose HTLC has a flipped bit in its removal, in 
   await mesh.until('the removal is stored', () => !!node.database.get('SELECT 1 FROM htlcs WHERE removal NOT NULL'));
   peer.crash();
   await answered.catch(() => {});
-  expect(applyFlips(node.database, flipOf('htlcs', 'removal', "'z' || substr(removal, 2)", 'removal NOT NULL'))).toBe(1);
+  expect(applyFlips(node.database, flipOf('htlcs', 'removal', "'z' || substr(removal, 2)", 'removal NOT NULL'))).toBe(
+    1,
+  );
   expect(() => node.node.channelStore.loadIfSound(channelOf(node, peer).index)).not.toThrow();
 });
 

@@ -116,7 +116,7 @@ export class ValidatingSigner {
     const channelPolicy = channelPolicyOf(options);
     const store = new SignerStore(database, () => clock.now());
     const channelStore = new ChannelStore(database);
-    atOnce(checkChannels(channelStore, keys));
+    for (const index of atOnce(checkChannels(channelStore, keys))) channelStore.reportRebuilt(index);
     const journalLimits = { checkpointEntries: 1_000, keepEntries: 10_000 };
     const channels = new ChannelManager({
       store: channelStore,

@@ -101,11 +101,20 @@ export class ChannelStore implements Journals {
     const sql = `SELECT ${channelRows.columns} FROM channels WHERE channel_index = ?`;
     const row = this.#database.get<ChannelRow>(sql, channelIndex);
     if (row?.ended !== 0) return row && channelRows.one(this.#database, row);
-    if (matchesChecksum(row) && this.htlcs.areIntact(channelIndex, { afterCorrection: true }))
-      return snapshotOf(row, this.htlcs);
+    try {
+      if (matchesChecksum(row) && this.htlcs.areIntact(channelIndex, { afterCorrection: true }))
+        return snapshotOf(row, this.htlcs);
+    } catch (error) {
+      // The checksums above leave out the removal of an HTLC, which may then fail to decode.
+      if (error instanceof StorageError) throw error;
+    }
     const snapshot = fromJournal(this, channelIndex);
-    reportDamage(this.#database, ['channels', channelIndex], 'it was rebuilt from its journal', true);
+    this.reportRebuilt(channelIndex);
     return snapshot;
+  }
+
+  reportRebuilt(channelIndex: number): void {
+    reportDamage(this.#database, ['channels', channelIndex], 'it was rebuilt from its journal', true);
   }
 
   /** Like `load`, but returns undefined for a damaged channel. */
@@ -252,11 +261,11 @@ export class ChannelStore implements Journals {
     );
   }
 
-  /** Returns the head from which a stored channel goes on. If its journal is lost, it goes on after a gap. */
+  /** Returns the head from which a stored channel goes on. If its journal is lost, a checkpoint is due at once. */
   headToContinue(channelIndex: number): JournalHead {
     const head = this.journalHead(channelIndex);
     if (head === undefined) reportDamage(this.#database, ['journal', channelIndex], 'all its rows are missing');
-    return head ?? { length: 1, hash: GENESIS, checkpoint: undefined };
+    return head ?? { length: 1, hash: GENESIS, checkpoint: -Infinity };
   }
 
   /**

@@ -119,7 +119,7 @@ export function htlcChanges(changes: readonly HtlcChange[]): JournalEntry['htlcs
 export interface JournalHead {
   readonly length: number;
   readonly hash: Uint8Array;
-  /** The sequence number of the last checkpoint. */
+  /** The sequence number of the last checkpoint, or -Infinity if the entries so far are lost. */
   readonly checkpoint: number | undefined;
 }
 
