@@ -217,7 +217,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       ...Object.values(parts.features).flatMap(({ turn }) => turn ?? []),
       parts.moneyFeed,
     ],
-    beforeReset: (error) => parts.database.checkAfter(error),
+    beforeReset: (error) => parts.database.checkAfter(error, onFatal),
     onDiscarded(error) {
       logger.error({ err: error }, 'a turn was discarded: nothing was written or sent');
       for (const channelIndex of channels.takeReloaded())

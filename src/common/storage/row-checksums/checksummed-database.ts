@@ -12,6 +12,7 @@ import type { Tasks } from '../../runtime/tasks.ts';
 import { crcOf } from '../checksum.ts';
 import { reportDamage } from '../damaged-rows.ts';
 import { atomically, StorageError, type Database, type Migration, type SqlParameter } from '../database.ts';
+import { damagedError } from '../errors.ts';
 import { hasTable } from '../last-commit.ts';
 import { isUpToDate } from '../migrations.ts';
 import { correct, isReported } from './correct-row.ts';
@@ -165,9 +166,19 @@ export class ChecksummedDatabase implements Database {
     tasks.after(FIRST_CHECK_MS, () => void check().then(() => tasks.repeat(CHECK_INTERVAL_MS, check)));
   }
 
-  /** After a discarded turn, the node reloads its rows and acts on them. A damaged row may also be why the turn failed. */
-  checkAfter(error: unknown): void {
-    if (!(error instanceof StorageError && error.endsTransaction)) atOnce(this.check());
+  /**
+   * After a discarded turn, the node reloads its rows and acts on them. A damaged row may also be why the turn failed.
+   * `onBroken` stops a node rather than let it act on a wrong value that its next start can correct.
+   */
+  checkAfter(error: unknown, onBroken?: (error: StorageError) => void): void {
+    if (error instanceof StorageError && error.endsTransaction) return;
+    const suspects = atOnce(findSuspects(this, this.#tables, false));
+    this.#repair(suspects);
+    const { broken } = this.#tables;
+    if (broken !== undefined && suspects.length > 0)
+      onBroken?.(
+        damagedError(this.path, `a bit has flipped in the table ${broken.name}, which the next start corrects`),
+      );
   }
 
   /** Like `check`, for one lazy row. */

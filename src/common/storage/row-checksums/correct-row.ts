@@ -32,7 +32,7 @@ export function correct(database: Database, { row, entry, original }: Damage): b
   const place = original.findIndex((cell, at) => cell !== cells[at]);
   const cell = original[place];
   if (cell !== undefined) {
-    if (!table.isWritable(database)) return false;
+    if (!table.makeWritable(database)) return false;
     // The flip has fired no trigger, so its correction must fire none either.
     const sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ?";
     const triggers = database.all<{ name: string; sql: string }>(sql, table.name);

@@ -6,7 +6,7 @@
  * a row whose key is damaged is missed.
  */
 import { crcOf } from '../checksum.ts';
-import type { Database } from '../database.ts';
+import { StorageError, type Database } from '../database.ts';
 import { namesOf, TRIGGER_PREFIX, triggersOf } from './triggers.ts';
 
 /** In the SQL conditions of a rule, `$.` stands before each column. */
@@ -55,6 +55,8 @@ export class CoveredTable {
   /** The bytes that the checksum covers. Never change this layout. */
   readonly bytes: string;
   readonly hasKeyOfEntry: string;
+  /** Like `hasKeyOfEntry`, but makes SQLite read the key from the row itself. The index would hide a flip in that key. */
+  readonly isRowOfEntry: string;
   readonly #rule: ChecksumRule;
   #isBroken = false;
 
@@ -69,15 +71,30 @@ export class CoveredTable {
     this.key = key.length > 0 ? key : ['rowid'];
     this.bytes = this.#bytesOf('t');
     this.hasKeyOfEntry = KEY_PLACES.map((place) => `${this.#keyAt(place, 't')} = c.k${place}_u64`).join(' AND ');
+    this.isRowOfEntry = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', name)
+      ? this.hasKeyOfEntry
+      : `t.rowid = (SELECT rowid FROM ${name} t WHERE ${this.hasKeyOfEntry})`;
+  }
+
+  /** True if a flipped bit has broken the table's order or a constraint. Only the start can rebuild such a file. */
+  get isBroken(): boolean {
+    return this.#isBroken;
   }
 
   /**
-   * Returns false if a flipped bit has made the table disagree with its indexes. SQLite would fail a write, and that stops
-   * the node. The next start rebuilds such a file.
+   * Rebuilds the indexes if they still have the value from before a flip, since SQLite would fail a write to that row.
+   * Returns false if the table is broken.
    */
-  isWritable(database: Database): boolean {
+  makeWritable(database: Database): boolean {
     const sql = `PRAGMA integrity_check("${this.name}")`;
-    this.#isBroken ||= database.get<{ integrity_check: string }>(sql)?.integrity_check !== 'ok';
+    const isSound = (): boolean => database.get<{ integrity_check: string }>(sql)?.integrity_check === 'ok';
+    if (this.#isBroken || isSound()) return !this.#isBroken;
+    try {
+      database.execute(`REINDEX "${this.name}"`);
+    } catch (error) {
+      if (!(error instanceof StorageError) || error.endsTransaction) throw error;
+    }
+    this.#isBroken = !isSound();
     return !this.#isBroken;
   }
 
@@ -140,6 +157,10 @@ export class CoveredTables {
   names(): string[] {
     const triggers = new Set(triggersOf(this.#database));
     return Object.entries(this.rules).flatMap(([name, rule]) => (triggers.has(triggerNameOf(name, rule)) ? name : []));
+  }
+
+  get broken(): CoveredTable | undefined {
+    return [...this.#described.values()].find(({ isBroken }) => isBroken);
   }
 
   get(name: string): CoveredTable {

@@ -39,7 +39,7 @@ export interface Damage {
 /** Selects entries with the bytes of their rows. The aliases make the database return keys of any size. */
 const comparison = (table: CoveredTable): string =>
   `SELECT ${ENTRY_ID} AS id, c.k0_u64 AS k0_sat, c.k1_u64 AS k1_sat, c.k2_u64 AS k2_sat, c.checksum, ${table.bytes} AS bytes
-     FROM row_checksums c LEFT JOIN ${table.name} t ON ${table.hasKeyOfEntry} WHERE c.list = ?`;
+     FROM row_checksums c LEFT JOIN ${table.name} t ON ${table.isRowOfEntry} WHERE c.list = ?`;
 
 interface Compared extends Omit<Entry, 'list'>, Record<`k${0 | 1 | 2}_sat`, SqlValue> {
   readonly bytes: Uint8Array | null;
@@ -98,7 +98,7 @@ export function findDamage(database: Database, tables: CoveredTables, suspects: 
   const found: Damage[] = [];
   const mismatched = new Map<string, StoredRow>();
   for (const table of covered) {
-    const from = `row_checksums c CROSS JOIN ${table.name} t ON ${table.hasKeyOfEntry}`;
+    const from = `row_checksums c CROSS JOIN ${table.name} t ON ${table.isRowOfEntry}`;
     for (const [id, row] of rowsOf(database, table, ENTRY_ID, `${from} WHERE ${isOf(table)} AND ${isSuspect}`, ids)) {
       const entry = left.get(id) as Entry;
       const damage = matched(row, [entry]);

@@ -169,25 +169,44 @@ describe('one flipped bit', () => {
     expect([write(), reports]).toEqual([1, ['bills/0100: one bit was flipped']]);
   });
 
-  it('is only reported if an index disagrees with the row, since a write would stop the node', () => {
+  /** Unlike SQL, the disk leaves the indexes as they were. */
+  function flippedInFile(table: string, script: string) {
     const folder = mkdtempSync(join(tmpdir(), 'runnel-checksums-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const path = join(folder, 'test.db');
-    const first = opened(openDatabase({ path })).database;
-    first.execute("CREATE INDEX by_note ON utxos (note); INSERT INTO utxos VALUES ('aa', 0, 5, NULL, 'marker')");
+    const rules = { ...RULES, keys: {} };
+    const first = opened(openDatabase({ path }), rules).database;
+    first.execute(script);
+    first.cover();
     first.close();
     const file = openDatabase({ path });
     files.push(file);
-    // The disk changes the table's page, which comes before that of the index, after the checks of the start.
-    const bytes = readFileSync(path);
-    bytes[bytes.indexOf('marker')]! ^= 1;
-    writeFileSync(path, bytes);
+    const sound = readFileSync(path);
+    const sql = 'SELECT (rootpage - 1) * page_size AS start FROM sqlite_schema, pragma_page_size WHERE name = ?';
+    const place = sound.indexOf('marker', file.get<{ start: number }>(sql, table)!.start);
+    writeFileSync(path, sound.with(place, sound[place]! ^ 4));
     file.get('PRAGMA shrink_memory');
-    const database = new ChecksummedDatabase(file, RULES);
-    const reports: boolean[] = [];
+    const database = new ChecksummedDatabase(file, rules);
+    const [reports, fatal] = [[] as boolean[], [] as string[]];
     onDamagedRow(database, ({ isCorrected }) => reports.push(isCorrected));
-    atOnce(database.check());
-    expect(reports).toEqual([false]);
+    database.checkAfter(new Error('a discarded turn'), ({ message }) => fatal.push(message));
+    return { file, reports, fatal };
+  }
+
+  it.each([
+    ['note', "CREATE INDEX by_note ON utxos (note); INSERT INTO utxos VALUES ('aa', 0, 5, NULL, 'marker')"],
+    ['txid', "INSERT INTO utxos VALUES ('marker', 0, 5, NULL, '')"],
+  ])('is corrected although an index has another %s than the row', (column, script) => {
+    const { file, ...outcome } = flippedInFile('utxos', script);
+    expect(outcome).toEqual({ reports: [true], fatal: [] });
+    expect(file.all(`SELECT ${column} AS value FROM utxos NOT INDEXED`)).toEqual([{ value: 'marker' }]);
+    expect(file.get('PRAGMA integrity_check')).toEqual({ integrity_check: 'ok' });
+  });
+
+  it('stops a node that would reload it, if it has broken a constraint', () => {
+    const script = "CREATE TABLE keys (name TEXT UNIQUE) STRICT; INSERT INTO keys VALUES ('iarker'), ('marker')";
+    const { reports, fatal } = flippedInFile('keys', script);
+    expect([reports, fatal]).toEqual([[false], [expect.stringContaining('in the table keys')]]);
   });
 
   it('is corrected by statements that a standby with a sound copy can replay', () => {
