@@ -1,6 +1,18 @@
 // @module-tag long
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { findingsOf } from '../../src/daemon/doctor/database-check.ts';
 import { meshOf, restart } from '../harness/storage/busy-node.ts';
+
+it('does not accept the damage of an open channel, which a restart rebuilds', async () => {
+  const { bob } = await meshOf();
+  bob.database.run("UPDATE channels SET row = 'z' || substr(row, 2)");
+  const accept = vi.fn();
+  const findings = findingsOf(bob.database, () => {}, { accept });
+  expect(new Set(findings.map(({ advice }) => advice))).toEqual(
+    new Set([expect.stringMatching(/^restart the node, which/)]),
+  );
+  expect(accept).not.toHaveBeenCalled();
+});
 
 it('raises no alarm for an accepted row, but never pays its invoice again, and reports other rows', async () => {
   const busy = await meshOf();

@@ -11,6 +11,7 @@ import { isUpToDate } from '../../common/storage/migrations.ts';
 import { isReported } from '../../common/storage/row-checksums/correct-row.ts';
 import { CoveredTables } from '../../common/storage/row-checksums/covered-table.ts';
 import { causeOf, findDamage, findSuspects } from '../../common/storage/row-checksums/find-damage.ts';
+import { namesOf } from '../../common/storage/row-checksums/triggers.ts';
 import { counted } from '../../common/text.ts';
 import { NODE_CHECKSUMS, NODE_MIGRATIONS } from '../../features/all/node.ts';
 import { BLOCK_TABLES } from '../../lightning/chain/stored-block.ts';
@@ -98,7 +99,9 @@ export function findingsOf(
   const rows = [...damaged.values()].filter((row) => accepted?.has(acceptedNameOf(row)) !== true);
   const apart = rows.length < damaged.size ? `, apart from ${counted(damaged.size - rows.length, 'accepted row')}` : '';
   if (rows.length === 0) return [ok(`no damage was found in ${counted(done, 'row')}${apart}`)];
-  const names = rows.filter(isAcceptable).map(acceptedNameOf);
+  // A restart rebuilds an open channel, and accepting its name would hide later damage.
+  const open = new Set(namesOf(database, "SELECT 'channels/' || channel_index AS name FROM channels WHERE ended = 0"));
+  const names = rows.filter((row) => isAcceptable(row) && !open.has(row.name)).map(acceptedNameOf);
   const findings = [...new Set(rows.map(({ table }) => table))].flatMap((table) =>
     ofTable(
       rows.filter((row) => row.table === table),

@@ -52,6 +52,9 @@ export class ChecksummedDatabase implements Database {
     this.#inner = inner;
     this.#tables = new CoveredTables(inner, rules);
     this.#isNoting = hasTable(inner, 'changed_rows');
+    // Only another program leaves notes behind. Its write cannot be undone, and may be the owner's repair of a damaged row.
+    if (this.#isNoting && inner.get('SELECT 1 FROM changed_rows WHERE old NOT NULL') !== undefined)
+      inner.run('UPDATE changed_rows SET old = NULL');
   }
 
   get inTransaction(): boolean {

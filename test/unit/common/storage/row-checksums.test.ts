@@ -277,6 +277,16 @@ describe('no damage is reported', () => {
     expect(opened(file).reports).toEqual(['utxos/aa/0: one bit was flipped']);
   });
 
+  it('after the owner has repaired a row that the node could not correct', () => {
+    const { file } = filled();
+    flip(file, 'utxos', 'amount_sat', '123', "txid = 'aa'");
+    expect(opened(file).reports).toEqual(['utxos/aa/0: it does not match its checksum']);
+    file.execute("UPDATE utxos SET amount_sat = 500000 WHERE txid = 'aa'");
+    const { database, reports } = opened(file);
+    database.run("INSERT INTO notes VALUES ('three')");
+    expect([reports, opened(file).reports]).toEqual([[], []]);
+  });
+
   it('after a migration that changes one bit and drops a column', () => {
     const { file } = filled();
     const change = 'UPDATE utxos SET amount_sat = amount_sat + 1; ALTER TABLE utxos DROP COLUMN note';
