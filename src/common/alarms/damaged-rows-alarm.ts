@@ -25,7 +25,7 @@ export class DamagedRowsAlarm {
    */
   constructor(database: Database, logger: Logger, stopping: AbortSignal, accepted?: ReadonlySet<string>) {
     const stop = onDamagedRow(database, (row) => {
-      if (accepted?.has(acceptedNameOf(row)) === true) return;
+      if (accepted?.has(row.name) === true || accepted?.has(acceptedNameOf(row)) === true) return;
       const known = this.#rows.get(row.name);
       const isWorse = known !== undefined && outcomeOf(known) !== 'skipped' && outcomeOf(row) === 'skipped';
       if (!isWorse && (known !== undefined || this.#rows.size === MAX_COUNTED)) return;

@@ -8,7 +8,7 @@ const WALLET =
 const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
   [
     /^channels$/,
-    'restart the node, which rebuilds an open channel from its journal; a closed channel stays out of lists and the ledger',
+    'restart the node, which rebuilds an open channel from its journal; the node reads a closed channel from its journal too, or else leaves it out of lists and the ledger',
   ],
   [/^journal$/, 'the channel works, but its audit file cannot be exported until the journal is pruned past this row'],
   [

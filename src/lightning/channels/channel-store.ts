@@ -94,23 +94,36 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Throws `DamagedRowError` if a closed channel is damaged. A live one that was damaged after `checkChannels` comes from
-   * its journal, since a discarded turn would otherwise put wrong values into the running channel.
+   * A channel that is damaged comes from its journal, since a discarded turn would otherwise put wrong values into the
+   * running channel. If the journal is damaged too, this throws `DamagedRowError` for a closed channel.
    */
   load(channelIndex: number): ChannelSnapshot | undefined {
     const sql = `SELECT ${channelRows.columns} FROM channels WHERE channel_index = ?`;
     const row = this.#database.get<ChannelRow>(sql, channelIndex);
-    if (row?.ended !== 0) return row && channelRows.one(this.#database, row);
+    if (row === undefined) return undefined;
+    const stored = this.#ifIntact(row);
+    if (stored !== undefined) return stored;
     try {
-      if (matchesChecksum(row) && this.htlcs.areIntact(channelIndex, { afterCorrection: true }))
-        return snapshotOf(row, this.htlcs);
+      const snapshot = fromJournal(this, channelIndex);
+      this.reportRebuilt(channelIndex);
+      return snapshot;
+    } catch (error) {
+      if (row.ended === 0) throw error;
+      return channelRows.one(this.#database, row);
+    }
+  }
+
+  #ifIntact(row: ChannelRow): ChannelSnapshot | undefined {
+    try {
+      if (!matchesChecksum(row) || !this.htlcs.areIntact(row.channel_index, { afterCorrection: true }))
+        return undefined;
+      const snapshot = snapshotOf(row, this.htlcs);
+      return row.ended === 0 || snapshot.data.channelIndex === row.channel_index ? snapshot : undefined;
     } catch (error) {
       // The checksums above leave out the removal of an HTLC, which may then fail to decode.
       if (error instanceof StorageError) throw error;
+      return undefined;
     }
-    const snapshot = fromJournal(this, channelIndex);
-    this.reportRebuilt(channelIndex);
-    return snapshot;
   }
 
   reportRebuilt(channelIndex: number): void {

@@ -27,9 +27,8 @@ export class FaultyDisk {
     if (flip !== undefined) {
       const { where = '1', columns = [flip.column] } = RECORDS[flip.table] ?? { where: '0' };
       const isRecord = database.get(`SELECT 1 FROM ${flip.table} WHERE ${flip.where} AND ${where}`) !== undefined;
-      // Only a start rebuilds a channel's HTLCs. If the channel closes before that, the ledger leaves it out.
-      // An event also keeps a wrong amount that was read from the wallet before the hourly check.
-      const spoilsLedger = move.isRunning === true && /^(htlc|wallet_\w+\.\w+_sat,)/.test(flip.name);
+      // An event keeps a wrong amount that was read from the wallet before the hourly check.
+      const spoilsLedger = move.isRunning === true && /^wallet_\w+\.\w+_sat,/.test(flip.name);
       this.hasDamagedRecord = spoilsLedger || (isRecord && columns.includes(flip.column));
       mesh.trace(() => `the disk of ${victim.name} flips ${flip.name}`);
       if (applyFlips(database, [flip]) > 0) this.#flip = flip;
