@@ -1,4 +1,5 @@
 import type { Network } from 'bitcoinjs-lib';
+import { equals } from 'uint8arrays';
 import { p2wpkh } from '../../../machines/commitment/scripts.ts';
 import type { AddressPath, OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressStore } from './address-store.ts';
@@ -132,6 +133,19 @@ export class AddressBook {
     // All our scripts are P2WPKH, so check the script type first. For most outputs in a block, this avoids a database
     // query.
     return script.length === 22 && script[0] === 0 ? this.#store.pathOf(script) : undefined;
+  }
+
+  /** Like `pathOf`, but checks the path against the seed. A UTXO that is stored with a damaged path cannot be spent. */
+  verifiedPathOf(script: Uint8Array): AddressPath | undefined {
+    const stored = this.pathOf(script);
+    const isRight = (path: AddressPath): boolean => equals(this.#derive(path), script);
+    if (stored === undefined) return undefined;
+    const isValid = [0, 1].includes(stored.chain) && stored.index >= 0 && stored.index < 2 ** 31;
+    if (isValid && isRight(stored)) return stored;
+    const paths = [...this.watched().keys()].flatMap((index) => ([0, 1] as const).map((chain) => ({ chain, index })));
+    const path = paths.find(isRight) ?? stored;
+    this.#store.ensureWatched(script, path);
+    return path;
   }
 
   scriptAt(path: AddressPath): Uint8Array {

@@ -167,7 +167,7 @@ export class Ledger {
 
   #ownOutputs(transaction: Transaction): StoredTransaction['outputs'] {
     return transaction.outs.flatMap(({ script, value }, outputIndex) => {
-      const path = this.#addresses.pathOf(script);
+      const path = this.#addresses.verifiedPathOf(script);
       return path === undefined ? [] : [{ ...path, outputIndex, amountSat: value }];
     });
   }
