@@ -68,7 +68,7 @@ export function createDaemonCommand(): Command {
     )
     .option(
       '--rescan-from <height>',
-      "Rescan the chain for the wallet's UTXOs, starting at this block height",
+      "Rescan the chain for the wallet's UTXOs, starting at this block height; only for a node without channels",
       readHeight,
     )
     .option(
