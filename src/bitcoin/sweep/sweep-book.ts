@@ -86,6 +86,11 @@ export class SweepBook {
     return this.#takers.get(key);
   }
 
+  /** Returns true if an active sweep spends the output, or one that has ended lately. */
+  hasSweepOf(key: string): boolean {
+    return [...this.#sweeps.values()].some(({ claimed }) => claimed.some((each) => each.key === key));
+  }
+
   /** Builds a sweep, records it and removes `replaced`, all atomically. Errors from `build` propagate. */
   make(
     details: Omit<Sweep, 'txid' | 'transaction' | 'feeSat' | 'feeratePerKw' | 'endedHeight'>,

@@ -206,6 +206,11 @@ export class Sweeper {
     return (this.#book.takerOf(this.#planner.anchorOf(txid) ?? '')?.claimed.length ?? 0) > 1;
   }
 
+  /** See `SweepBook.hasSweepOf`. */
+  hasSweepOf(outpoint: Outpoint): boolean {
+    return this.#book.hasSweepOf(outpointKey(outpoint));
+  }
+
   /** See `SweepBook.heldSat`. */
   heldSat(): ReadonlyMap<number, Sat> {
     return this.#book.heldSat();

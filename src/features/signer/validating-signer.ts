@@ -212,6 +212,7 @@ export class ValidatingSigner {
         update: (request) => this.#sweeper.update(limiter.limit(request)),
         status: (outpoint) => this.#sweeper.status(outpoint),
         takesBalance: (txid) => this.#sweeper.takesBalance(txid),
+        hasSweepOf: (outpoint) => this.#sweeper.hasSweepOf(outpoint),
       },
       alarms,
       logger,

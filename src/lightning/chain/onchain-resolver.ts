@@ -79,7 +79,7 @@ export interface OnchainResolverOptions {
   readonly canRelayCommitment: (channel: LiveChannel) => boolean;
   /** Returns true if the currently spendable UTXOs cover the fee reserve. */
   readonly hasFeeReserve: () => boolean;
-  readonly sweeper: Pick<Sweeper, 'update' | 'status' | 'takesBalance'>;
+  readonly sweeper: Pick<Sweeper, 'update' | 'status' | 'takesBalance' | 'hasSweepOf'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
@@ -305,12 +305,15 @@ export class OnchainResolver {
 
   /**
    * If our channel balance is meant for cold storage, stops the CPFP transaction from spending our output in the
-   * commitment. The CPFP transaction would otherwise send the balance to the hot wallet. As an exception, we still
-   * spend the output if we need it to pay the CPFP fee.
+   * commitment. The CPFP transaction would otherwise send the balance to the hot wallet. We still spend the output
+   * if we need it to pay the CPFP fee, or if we swept it before a reorg undid the commitment. The reorg can leave the
+   * commitment with several children, and a mempool then accepts only a child that replaces one (BIP 431, rule 3).
    */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
-    if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
-    return this.#options.sweepScript(channel) ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
+    const { sweeper, sweepScript } = this.#options;
+    const { balance } = each.bump;
+    if (balance === undefined || this.#needsBalance(each.bump) || sweepScript(channel) === undefined) return each;
+    return sweeper.hasSweepOf(balance.outpoint) ? each : { ...each, bump: { ...each.bump, balance: undefined } };
   }
 
   /**

@@ -66,6 +66,7 @@ function endingsOf(all: LiveChannel[], overrides: object = {}, light?: object) {
       update: (request: SweepRequest) => requests.push(request),
       status: vi.fn((): object | undefined => undefined),
       takesBalance: vi.fn(() => false),
+      hasSweepOf: vi.fn(() => false),
     },
   };
   const onchainResolver = new OnchainResolver(
@@ -249,6 +250,17 @@ it.each([
   sweeper.status.mockReturnValue(takesBalance === undefined ? undefined : {});
   sweeper.takesBalance.mockReturnValue(takesBalance === true);
   expect((await look()).bumps[0]!.bump.balance !== undefined).toBe(pays);
+});
+
+it('lets a CPFP transaction replace our sweep to cold storage, after a reorg has undone the commitment', async () => {
+  const balance = claim();
+  const { look, sweeper } = endingsOf([waiting({ balance })], {
+    sweepScript: () => p2wshOf(2),
+    hasFeeReserve: () => true,
+  });
+  sweeper.hasSweepOf.mockReturnValue(true);
+  expect((await look()).bumps[0]!.bump.balance).toBe(balance);
+  expect(sweeper.hasSweepOf).toHaveBeenCalledWith(balance.outpoint);
 });
 
 describe('the alarms of a channel', () => {
