@@ -6,6 +6,7 @@ import { sumOf } from '../../../../../protocols/units.ts';
 import type { ChainRpc } from '../../../../bitcoin/chain/chain.ts';
 import { ChainRpcError } from '../../../../bitcoin/chain/errors.ts';
 import { TipAge } from '../../../../bitcoin/chain/tip-age.ts';
+import { outpointKey } from '../../../regtest/consensus/transaction.ts';
 import { inputsOf, keyOf } from '../blocks.ts';
 import type { Action } from '../moves.ts';
 import type { World } from '../world.ts';
@@ -168,13 +169,17 @@ export class FaultyBackend {
     const { wallet, sweeper, reserve } = this.#world.victim.node;
     const inputs = inputsOf(transaction);
     if (this.refusedUtxo === undefined && sweeper.status(inputs[0] as Outpoint) !== undefined) {
-      const others = wallet.listUnspent('available').filter(({ amountSat }) => amountSat > reserve.neededSat());
+      const { state, mempool } = this.#world.mesh.chain.embedded;
+      // The chain gives the amounts, since a flipped bit can make the wallet list a UTXO that it does not have.
+      const othersSat = wallet
+        .listUnspent('available')
+        .map(({ txid, outputIndex }) => outpointKey(txid, outputIndex))
+        .map((key) => (mempool.spender(key) ? 0n : (state.coins.get(key)?.amountSat ?? 0n)))
+        .filter((amountSat) => amountSat > reserve.neededSat());
       const utxo = inputs.find(
         ({ txid, outputIndex }) => wallet.utxoSat({ txid: displayTxid(txid), outputIndex }) > 0n,
       );
-      const confirmed = others.filter(({ confirmations }) => confirmations > 0);
-      if (sumOf(confirmed.map(({ amountSat }) => amountSat)) > 2n * reserve.neededSat())
-        this.refusedUtxo = utxo && keyOf(utxo);
+      if (sumOf(othersSat) > 2n * reserve.neededSat()) this.refusedUtxo = utxo && keyOf(utxo);
     }
     return inputs.some((input) => keyOf(input) === this.refusedUtxo);
   }
