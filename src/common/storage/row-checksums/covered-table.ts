@@ -128,10 +128,11 @@ export class CoveredTable {
     const isChanged = this.#rule.columns ? ` AND ${valuesOf('OLD')} IS NOT ${valuesOf('NEW')}` : '';
     const hasEntry = (row: string): string => `EXISTS (SELECT 1 FROM row_checksums
       WHERE list IN ('${name}', '${name}${LAZY}') AND (k0_u64, k1_u64, k2_u64) = (${this.keyOf(`+${row}`)}))`;
-    const isMissing = `${hasEntry('NEW')} AND NOT EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}))`;
-    // A damaged key parts a row from its entry. An upsert would then add a second row, and a delete would leave the entry.
+    const hasRow = `EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}) AND ${this.isCovered()})`;
+    // A damaged key parts a row from its entry. An upsert would then add a second row at the original key, or overwrite
+    // the row at the damaged key. A delete would leave the entry.
     return `
-      ${trigger}_missing BEFORE INSERT ON ${name} WHEN ${isMissing} BEGIN ${note('NEW', "x''")}; END;
+      ${trigger}_missing BEFORE INSERT ON ${name} WHEN ${hasEntry('NEW')} <> ${hasRow} BEGIN ${note('NEW', "x''")}; END;
       ${trigger} AFTER INSERT ON ${name} WHEN ${this.isCovered('NEW')} BEGIN ${note('NEW')}; END;
       ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')}
         BEGIN ${note('OLD', `iif(${hasEntry('OLD')}, NULL, x'')`)}; END;

@@ -117,6 +117,8 @@ describe('one flipped bit', () => {
     ['a delete leaves its checksum behind', "DELETE FROM utxos WHERE txid = 'aa'"],
     ['an update gives it a second checksum', "UPDATE utxos SET note = 'new' WHERE txid = 'aa'"],
     ['it keeps another row out', "INSERT INTO utxos VALUES ('aa', 4, 1, NULL, NULL)"],
+    ['it silently keeps another row out', "INSERT OR IGNORE INTO utxos VALUES ('aa', 4, 1, NULL, NULL)"],
+    ['another row replaces it', "INSERT OR REPLACE INTO utxos VALUES ('aa', 4, 1, NULL, NULL)"],
   ])('is corrected in a key before %s', (_, sql) => {
     const { file, database, reports } = filled();
     flip(file, 'utxos', 'place', '4', "txid = 'aa'");
