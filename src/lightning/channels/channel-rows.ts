@@ -6,7 +6,7 @@ import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import { RowReader } from '../../common/storage/row-reader.ts';
 import { HtlcStore } from './htlc-store.ts';
 import { unpackEntries, type PackedEntries } from './journal-packing.ts';
-import { hashState, type ChainedEntry } from './journal.ts';
+import { GENESIS, hashState, type ChainedEntry } from './journal.ts';
 
 export interface ChannelRow {
   readonly channel_index: number;
@@ -84,8 +84,16 @@ export const journalRows = new RowReader<JournalRow, ChainedEntry[]>({
   columns: `channel_index, sequence, hash, entry, wire, (SELECT hash FROM journal earlier
     WHERE earlier.channel_index = journal.channel_index AND earlier.sequence = journal.sequence - journal.entries) AS previous`,
   decode(row) {
-    const entries = unpackEntries(row, row.previous);
+    const entries = unpackEntries(row, row.previous ?? hashBeforeOldest(row));
     if (entries.at(-1)?.entry.sequence !== row.sequence) throw new InvalidValue('it has the number of another entry');
     return entries;
   },
 });
+
+/** No row precedes the oldest row of a journal, which begins with the channel's first entry or with a checkpoint. */
+function hashBeforeOldest(row: JournalRow): Uint8Array | null {
+  const entries = unpackEntries(row);
+  const event = entries[0]?.entry.event;
+  if (entries.length === row.sequence + 1) return GENESIS;
+  return event?.type === 'checkpoint' ? event.previous : null;
+}

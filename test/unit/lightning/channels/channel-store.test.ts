@@ -74,6 +74,21 @@ describe('the channel store', () => {
     ]);
   });
 
+  it.each([
+    ['the first entry', 0, { type: 'created' }, GENESIS],
+    ['the checkpoint that begins a pruned journal', 7, { type: 'checkpoint', previous: filled(9) }, filled(9)],
+  ])('compares %s with its hash', (_, sequence, event, previous) => {
+    const entry = fake({ event, sequence, time: 1 });
+    const hash = hashEntry(previous, entryText(entry));
+    const read = (time: number) => {
+      const { channelIndex } = newChannel();
+      store.append(channelIndex, [{ entry, hash, text: entryText({ ...entry, time }) }]);
+      return store.journal(channelIndex, 0, 1);
+    };
+    expect(read(1)).toHaveLength(1);
+    expect(() => read(3)).toThrow('it does not match its hash');
+  });
+
   it('reads the rows of earlier versions, and takes an unknown format or extra bytes for damage', () => {
     const [{ text, hash }] = entriesOf(['message']);
     const old = { hash, entry: text, wire: Uint8Array.of(0xab, 0xcd) };
