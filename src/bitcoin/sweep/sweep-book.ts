@@ -86,7 +86,7 @@ export class SweepBook {
     return this.#takers.get(key);
   }
 
-  /** Returns true if an active sweep spends the output, or one that has ended lately. */
+  /** Like `takerOf`, but also finds a sweep that ended in the last `ENDED_BLOCKS` blocks. */
   hasSweepOf(key: string): boolean {
     return [...this.#sweeps.values()].some(({ claimed }) => claimed.some((each) => each.key === key));
   }
