@@ -52,6 +52,7 @@ function projectsOf(name: string, isChosen: Choice, tagsFilter: string[], env: V
     // Node.js loads the modules itself. Vite's runner would reach every imported name through a getter.
     node: {
       experimental: { viteModuleRunner: false, nodeLoader: false },
+      fsModuleCache: false,
       setupFiles: ['test/harness/loader/register.mjs', 'test/harness/remembered-curve.ts', ...setupFiles],
     },
   };
@@ -68,7 +69,7 @@ function projectsOf(name: string, isChosen: Choice, tagsFilter: string[], env: V
     // Nothing keeps state in a module. So files share what they import, which would cost a third of the time.
     isolate: false,
     // Vite keeps transformed files for the next run, which spares a single test file most of its time.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // Simulations make much garbage that dies young. Node.js 26 warns of the loader's `register`, which Node.js 20 needs.
     execArgv: ['--max-semi-space-size=64', '--disable-warning=DEP0205'],
   };

@@ -86,7 +86,7 @@ async function bundle(
     bundle: true,
     splitting: true,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     format: 'esm',
     external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
     // Packages in CommonJS ask for the modules of Node.js with `require`.

@@ -16,12 +16,12 @@ help_of() {
 }
 
 require_node() {
-  local wanted='Runnel needs Node.js 20.19 or later (with npm); see https://nodejs.org'
+  local wanted='Runnel needs Node.js 26 or later (with npm); see https://nodejs.org'
   if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
     say "node or npm was not found on the PATH. $wanted"
     exit 1
   fi
-  if ! node -e 'const [major, minor] = process.versions.node.split(".").map(Number); process.exit(major > 20 || (major === 20 && minor >= 19) ? 0 : 1)'; then
+  if ! node -e 'process.exit(parseInt(process.versions.node, 10) >= 26 ? 0 : 1)'; then
     say "$(command -v node) is Node.js $(node --version). $wanted"
     exit 1
   fi

@@ -11,7 +11,6 @@ import { SystemdNotices } from '../daemon/systemd-notices.ts';
 import { fatalLine } from './fatal.ts';
 import type { Flags } from './runneld-flags.ts';
 import { endSignal } from './signals.ts';
-import { optimizeWhenBusy } from './v8-settings.ts';
 import { isWrongSetting } from './wrong-setting.ts';
 import { fitYoungSpace } from './young-space.ts';
 
@@ -49,11 +48,8 @@ export async function runDaemonProgram(readFlags: () => Flags, gateway?: Gateway
       },
     });
     const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be notified'));
-    const start: typeof startNode = async (...[given, log, end, files, rates]) => {
-      const node = await startNode(given, log, end, files, rates, gateway).finally(fitYoungSpace);
-      optimizeWhenBusy(node.events);
-      return node;
-    };
+    const start: typeof startNode = (...[given, log, end, files, rates]) =>
+      startNode(given, log, end, files, rates, gateway).finally(fitYoungSpace);
     await runDaemon({ config, logger, version: packageVersion(), startNode: start, recovery, signal, systemd });
     return exitStatus.stopped;
   } catch (error) {

@@ -2,7 +2,7 @@
  * Sizes V8's space for young objects. V8 doubles it whenever enough objects have survived there, which sooner or later
  * happens in any process, and it ends at 32 MB or more. Its own limit can only be set before a process starts.
  */
-import { constants, PerformanceObserver, type NodeGCPerformanceDetail, type PerformanceEntry } from 'node:perf_hooks';
+import { constants, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
@@ -36,7 +36,7 @@ export function fitYoungSpace(): void {
   }).observe({ entryTypes: ['gc'] });
 }
 
-const isOfYoung = ({ detail }: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean =>
+const isOfYoung = ({ detail }: PerformanceEntry & { readonly detail?: { readonly kind: number } }): boolean =>
   detail?.kind === constants.NODE_PERFORMANCE_GC_MINOR;
 
 function halfBytes(): number {

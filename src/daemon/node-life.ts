@@ -3,7 +3,6 @@ import { ApiError } from '../api/errors.ts';
 import { needsChain } from '../api/method.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
-import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import { contract, type MethodName, type NodeApi } from '../features/all/contract.ts';
 import type { Node } from '../features/all/node.ts';
 import type { ChainConnection } from './chain-connection.ts';
@@ -56,7 +55,7 @@ export class NodeLife {
     this.#progress = new SyncProgress({ step: () => step(this.#phase === 'up'), clock: systemClock, logger, daemon });
     this.#progress.start();
     this.#release = release;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     setTimeout(resolve, PATIENCE_MS).unref();
     this.#isSlow = promise;
     this.up = this.#join(resolve);
@@ -67,7 +66,7 @@ export class NodeLife {
    * start, or `signal` is aborted first, the node stops and this rejects with the reason.
    */
   async canBeAsked(signal: AbortSignal | undefined): Promise<boolean> {
-    const { promise: aborted, reject } = withResolvers<never>();
+    const { promise: aborted, reject } = Promise.withResolvers<never>();
     const onAbort = (): void => reject(signal?.reason);
     signal?.addEventListener('abort', onAbort, { once: true });
     try {

@@ -29,7 +29,6 @@ import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import type { Gate } from '../common/runtime/gate.ts';
 import { inSlices } from '../common/runtime/slices.ts';
-import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Database } from '../common/storage/database.ts';
 import { damagedError } from '../common/storage/errors.ts';
 import { buildNode, nodeApi, type Node, type NodeOptions } from '../features/all/node.ts';
@@ -103,7 +102,7 @@ async function startWith(
   const releaseAll = (): void => {
     for (const undo of release.splice(0).reverse()) undo();
   };
-  const { promise: failed, reject: fail } = withResolvers<never>();
+  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
   try {

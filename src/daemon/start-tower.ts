@@ -7,7 +7,6 @@ import { Alarms } from '../common/alarms/alarms.ts';
 import { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import { SleepWatch } from '../common/runtime/sleep-watch.ts';
-import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import { alarmAdvice, methodNames, type NodeApi } from '../features/all/contract.ts';
 import type { Tower } from '../features/tower/tower.ts';
 import { connectChain } from './chain-connection.ts';
@@ -48,7 +47,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   const dialer = dialerOf(config);
   const tor = watchTor(config, logger);
   const bitcoind = config.chain.backend === 'p2p' ? undefined : connectChain(config, logger, () => chainAlarms);
-  const { promise: failed, reject: fail } = withResolvers<never>();
+  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
   const lock = lockDataFolder(config.dataDir);

@@ -1,5 +1,5 @@
 /** What every implementation of `Database` must do. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StorageError, u64, type Database } from '../../src/common/storage/database.ts';
 
@@ -40,9 +40,9 @@ export function databaseCompliance(create: () => Database, reopen?: () => Databa
     const anyU64 = fc.bigInt(0n, 2n ** 64n - 1n);
     const text = fc.string({ unit: 'grapheme' }).filter((value) => !value.includes('\0'));
 
-    it('come back as they were stored, without loss', () => {
+    it('come back as they were stored, without loss', async () => {
       const database = open();
-      fc.assert(
+      await fc.assert(
         fc.property(int64, anyU64, text, fc.uint8Array(), (amount, scid, words, bytes) => {
           database.run('INSERT OR REPLACE INTO items VALUES (1, ?, ?, ?, ?)', amount, u64(scid), words, bytes);
           expect(database.get('SELECT * FROM items')).toEqual({

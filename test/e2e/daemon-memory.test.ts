@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
+import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 beforeAll(() => void compilePrograms());
 
@@ -71,7 +71,7 @@ describe('the space for young objects', () => {
         await new Promise(setImmediate);
       }
       console.log(JSON.stringify({ growth: half() / first, half: half() }));`;
-    const said = execFileSync(oldestNode, ['--input-type=module', '--eval', program], { encoding: 'utf8' });
+    const said = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { encoding: 'utf8' });
     return JSON.parse(said) as { growth: number; half: number };
   }
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
+import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 /** Prints what the imports have added or replaced: globals, their members, libp2p's keys, and listeners of the process. */
 const script = `
@@ -9,8 +9,6 @@ const script = `
   // All copies of zod share two globals, by its design.
   await import('zod');
   const key = (await import('@libp2p/crypto/keys')).privateKeyFromRaw(new Uint8Array(32).fill(1));
-  // Node.js 22 has this, and a polyfill would not show there.
-  delete Promise.withResolvers;
   const owners = { globalThis, env: process.env, privateKey: key.__proto__, publicKey: key.publicKey.__proto__ };
   for (const name of Object.getOwnPropertyNames(globalThis)) {
     const value = globalThis[name];
@@ -28,6 +26,6 @@ const script = `
 it('importing the exports of the package patches nothing in an app', () => {
   compilePrograms();
   const args = ['--no-warnings', '--input-type=module', '-e', script, ...Object.keys(manifest.exports)];
-  const changed = JSON.parse(execFileSync(oldestNode, args, { cwd: repo, encoding: 'utf8' })) as string[];
+  const changed = JSON.parse(execFileSync(process.execPath, args, { cwd: repo, encoding: 'utf8' })) as string[];
   expect(changed).toEqual([]);
 });

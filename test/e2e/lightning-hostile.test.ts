@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString } from 'uint8arrays/from-string';
 import { afterEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
@@ -8,7 +8,6 @@ import { initiate, type StaticKey } from '../../protocols/noise/handshake.ts';
 import { encodeMessage } from '../../protocols/wire/messages.ts';
 import { accept } from '../../src/adapters/bolt8/secure-socket.ts';
 import { SessionCipher } from '../../src/adapters/bolt8/session-codec.ts';
-import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { NetworkError } from '../../src/lightning/network/errors.ts';
 import {
   endAll,
@@ -153,7 +152,7 @@ describe('a link that takes the place of another', () => {
       for (let turn = 0; turn < afterTurns; turn++) await Promise.resolve();
       await node.network.disconnect(idOf(peerKey), 'enough');
     }
-    const { promise: comes, resolve } = withResolvers<Socket>();
+    const { promise: comes, resolve } = Promise.withResolvers<Socket>();
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, resolve).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const dialled = node.network.connect(idOf(peerKey), `127.0.0.1:${(server.address() as AddressInfo).port}`);

@@ -2,7 +2,7 @@ import { connect as connectSocket } from 'node:net';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString as bytesToString } from 'uint8arrays/to-string';
 import { afterEach, describe, expect, it } from 'vitest';
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL, gossipTopic } from '../../protocols/ids.ts';

@@ -3,7 +3,6 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { onionHostOf } from '../../protocols/gossip/onion-address.ts';
 import { Dialer } from '../../src/adapters/tcp/dialer.ts';
 import { systemClock } from '../../src/common/runtime/clock.ts';
-import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { FakeTor } from '../harness/tor/fake-tor.ts';
 import { bytes, libp2p, lightning, nodes, stopAll, until, type TestNode } from './network-node.ts';
 
@@ -69,7 +68,7 @@ it('keeps the link that a peer has made while Tor was building a circuit to it',
     TestNode,
     TestNode,
   ];
-  const circuit = withResolvers<void>();
+  const circuit = Promise.withResolvers<void>();
   tor.building = circuit.promise;
   tor.routes.set(bob.address, portOf(bob.address));
   const slow = alice.network.connect(bob.id, bob.address);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
+import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 
 /** With a small heap, a key whose export can freeze the process does so within some 5,000 keys. */
 const KEYS = 40_000;
@@ -18,5 +18,5 @@ it('makes the keys of many handshakes while garbage is collected, and does not f
       console.log(made);`;
   const args = ['--max-semi-space-size=1', '--input-type=module', '--eval', program];
   const options = { timeout: FROZEN_AFTER_MS, killSignal: 'SIGKILL' } as const;
-  expect((await promisify(execFile)(oldestNode, args, options)).stdout.trim()).toBe(String(KEYS));
+  expect((await promisify(execFile)(process.execPath, args, options)).stdout.trim()).toBe(String(KEYS));
 });

@@ -6,13 +6,13 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, delimiter, dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
 import { obstacle, rehearse } from '../../scripts/bench/first-day/rehearse.ts';
 import { findChromium } from '../harness/browser.ts';
-import { compilePrograms, oldestNode, repo } from '../harness/cluster/programs.ts';
+import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 import { effort } from '../harness/effort.ts';
 import { failingTests, typed, withBug, writeHundredTests, writeIn } from '../harness/example-shop.ts';
 
@@ -56,7 +56,6 @@ const filesOf = (project: string): string[] =>
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "runnel's package "));
   compilePrograms();
-  vi.stubEnv('PATH', `${dirname(oldestNode)}${delimiter}${process.env.PATH}`);
   // This checkout is built already. The installation from the repository builds a fresh clone.
   const said = await npm(repo, 'pack', '--pack-destination', folder);
   // npm first shows what it runs, then the name of the file.
@@ -137,7 +136,9 @@ describe('the package', () => {
       .map((path) => join('runnel', path));
     const worker = './node_modules/runnel/dist/src/adapters/threads/signature-worker.js';
     const script = `for (const name of process.argv.slice(1)) await import(name); console.log('loaded');`;
-    expect(await run(project, oldestNode, '--input-type=module', '-e', script, ...names, worker)).toBe('loaded\n');
+    expect(await run(project, process.execPath, '--input-type=module', '-e', script, ...names, worker)).toBe(
+      'loaded\n',
+    );
   });
 
   it('has types that hold in a project of its own', async () => {
@@ -170,7 +171,7 @@ describe('the package', () => {
     writeFileSync(join(project, 'shop.ts'), sample);
     const check = (file: string, ...flags: string[]): Promise<string> => {
       const tsc = join(repo, 'node_modules/typescript/bin/tsc');
-      return run(project, oldestNode, tsc, '--noEmit', '--strict', '--target', 'es2022', ...flags, file);
+      return run(project, process.execPath, tsc, '--noEmit', '--strict', '--target', 'es2022', ...flags, file);
     };
     await check('typed.ts', '--types', '', '--module', 'nodenext');
     await check('typed.ts', '--types', '', '--module', 'esnext', '--moduleResolution', 'bundler');
@@ -206,7 +207,7 @@ describe('the package', () => {
          for await (const event of events) if (event.type === 'invoice' && event.status === 'paid') break;
          console.log('paid');`,
       );
-      const shop = spawn(oldestNode, [script, at('mesh/carol')], { stdio: ['ignore', 'pipe', 'inherit'] });
+      const shop = spawn(process.execPath, [script, at('mesh/carol')], { stdio: ['ignore', 'pipe', 'inherit'] });
       let said = '';
       shop.stdout.setEncoding('utf8').on('data', (text: string) => (said += text));
       const ended = once(shop, 'close');
@@ -229,7 +230,7 @@ describe('the package', () => {
         const node = await openNode(${options});
         console.log((await node.invoice({ amountMsat: 250_000n })).invoice);
         await node.close();`;
-      expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', app)).toMatch(/^lnbcrt\w+\n$/);
+      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', app)).toMatch(/^lnbcrt\w+\n$/);
 
       // The packages of Nostr relays that the tests use are absent here.
       const connect = `import { startMesh } from 'runnel/testing';
@@ -237,14 +238,14 @@ describe('the package', () => {
         console.log((await mesh.alice.createnwc()).uri);
         await mesh.stop();`;
       const connection = /^nostr\+walletconnect:/;
-      expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', connect)).toMatch(connection);
+      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', connect)).toMatch(connection);
       expect(await alice('nwc', 'create')).toMatch(connection);
 
       const inMainnet = `import { startMesh } from 'runnel/testing';
         const mesh = await startMesh({ graph: 'mainnet', nodes: ['alice'] });
         console.log(mesh.network.nodes()[0].originalId);
         await mesh.stop();`;
-      expect(await run(at('from file'), oldestNode, '--input-type=module', '-e', inMainnet)).toMatch(/^033d8656/);
+      expect(await run(at('from file'), process.execPath, '--input-type=module', '-e', inMainnet)).toMatch(/^033d8656/);
 
       expect(await alice('statechart', 'channel')).toContain('<title>Channel</title>');
       expect(await run(folder, runnel, 'playground')).toContain('The playground is in runnel.html');
@@ -268,7 +269,7 @@ describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespa
     const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };
     const steps: string[] = [];
     onTestFailed(() => void process.stderr.write(`${steps.join('\n')}\n`));
-    const report = await rehearse(repo, plan, (step) => steps.push(step), oldestNode);
+    const report = await rehearse(repo, plan, (step) => steps.push(step), process.execPath);
 
     expect(report.bitcoinPeers).toEqual(['deaf', 'fork', 'honest', 'knots', 'pruned', 'silent', 'slow', 'stalled']);
     expect(report.gossipPeers).toEqual(['lnd', 'lnd', 'ldk']);
@@ -347,8 +348,7 @@ describe('the example shop, in a project of its own', { tags: 'extra' }, () => {
     };
     const first = await reportOf(command);
     expect(first).toEqual({ faults: expect.any(Array), replay: expect.any(String), hasOther: true });
-    // Into a pipe, Node.js 20 writes TAP, which escapes the report's line breaks.
-    const again = await reportOf(first.replay!.replace(' --test ', ' --test --test-reporter=spec '));
+    const again = await reportOf(first.replay!);
     expect(again).toEqual({ ...first, hasOther: false });
     rmSync(join(shop(), file));
   });

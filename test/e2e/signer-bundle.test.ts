@@ -22,7 +22,7 @@ it("the signer's bundle has the modules that its source imports, and none is rep
     bundle: true,
     splitting: true,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     format: 'esm',
     minifyWhitespace: true,
     lineLimit: 120,

@@ -3,6 +3,6 @@
  * RUNNEL_PROPERTY_SEED, a whole number, has them draw others: `./scripts/test --thorough` chooses a new one each time,
  * and prints it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env['RUNNEL_PROPERTY_SEED'] ?? 1) });

@@ -79,7 +79,7 @@ describe('a paywall is paid once, and serves the next request from the credit', 
   it('by mppx with the intent charge', async () => {
     const credentials: string[] = [];
     const client = Mppx.create({ methods: [lightningCharge(wallet)], polyfill: false });
-    client.onCredentialCreated(({ credential }) => void credentials.push(credential));
+    client.on('credential.created', ({ credential }) => void credentials.push(credential));
     expect(await (await client.fetch(url)).text()).toBe('42');
     const second = await client.fetch(url, { headers: { authorization: credentials[0]! } });
     expect(await second.text()).toBe('42');

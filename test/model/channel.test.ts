@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelMachine } from '../../machines/channel/channel.machine.ts';
 import { askedSeed, effort } from '../harness/effort.ts';
@@ -148,25 +148,25 @@ function atomicStates(
 describe('walks of two honest nodes', () => {
   it.each(regressions)('%s', (_name, walk) => replay(walk));
 
-  it('keep every invariant, and end with each HTLC settled once and both balances right', () => {
-    fc.assert(fc.property(walkOf(MOVES), replay), { numRuns: WALKS, seed: SEED });
+  it('keep every invariant, and end with each HTLC settled once and both balances right', async () => {
+    await fc.assert(fc.property(walkOf(MOVES), replay), { numRuns: WALKS, seed: SEED });
   });
 
-  it('do so too where they ask for quiescence, and then agree on commitments and initiator', () => {
-    fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
+  it('do so too where they ask for quiescence, and then agree on commitments and initiator', async () => {
+    await fc.assert(fc.property(pausedWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 2), seed: SEED });
   });
 
-  it('do so on every funding where they splice, replace and lock', () => {
-    fc.assert(fc.property(splicingWalkOf(MOVES / 2), replay), { numRuns: WALKS, seed: SEED });
+  it('do so on every funding where they splice, replace and lock', async () => {
+    await fc.assert(fc.property(splicingWalkOf(MOVES / 2), replay), { numRuns: WALKS, seed: SEED });
     expect(locks).toBeGreaterThan(WALKS / 2);
   });
 
-  it('do so over a zero-conf channel, whose funding comes and goes', () => {
-    fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
+  it('do so over a zero-conf channel, whose funding comes and goes', async () => {
+    await fc.assert(fc.property(zeroConfWalkOf(MOVES / 2), replay), { numRuns: Math.ceil(WALKS / 3), seed: SEED });
   });
 
-  it('end with a close that both know on chain, whichever side pays for it and raises its fee', () => {
-    fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
+  it('end with a close that both know on chain, whichever side pays for it and raises its fee', async () => {
+    await fc.assert(fc.property(closingWalkOf(CLOSING_MOVES), replay), { numRuns: 2 * WALKS, seed: SEED });
   });
 
   if (WALKS >= ALL_WALKS)

@@ -6,7 +6,6 @@ import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../../src/adapte
 import { LOOKUPS_OF_ALL, LOOKUPS_PER_PEER } from '../../src/adapters/libp2p/lookup-rate.ts';
 import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { Dialer } from '../../src/adapters/tcp/dialer.ts';
-import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 import type { Network, NetworkHandlers } from '../../src/lightning/network/network.ts';
 import { initFeatures } from '../../src/lightning/peers/offered-features.ts';
@@ -51,7 +50,7 @@ describe('a peer that moved to another port is found by its id', () => {
     const options = { network, clock: new VirtualClock(), logger, peerLog: () => logger, store };
     const peers = new PeerManager(fake({ ...options, features: initFeatures, chainHash: new Uint8Array(32) }));
     peers.start({ onPeerUp() {}, onPeerDown() {}, onMessage() {}, onUnreadableGossip() {} });
-    const connected = withResolvers<string>();
+    const connected = Promise.withResolvers<string>();
     await started(network, {
       isSought: (nodeId) => peers.isSought(nodeId),
       isRedialled: (nodeId) => peers.isRedialled(nodeId),

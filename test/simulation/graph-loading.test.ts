@@ -1,6 +1,5 @@
 /** Tests payments and the owner's views while a node loads the graph. */
 import { expect, it, onTestFinished } from 'vitest';
-import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { checkPeers } from '../../src/daemon/doctor/examine.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
@@ -12,7 +11,7 @@ it('a payment without a route waits for a running sync, and no longer than its t
   await mesh.outcome(mesh.openChannel(hub, shop, 1_000_000n));
   await mesh.mine(6);
   await mesh.runFor(30_000);
-  const { promise: answered, resolve: answer } = withResolvers<void>();
+  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
   const { network } = laptop.node.options;
   const requestSync = network.requestSync.bind(network);
   network.requestSync = async function* (...query) {

@@ -3,7 +3,6 @@
 import { describe, expect, it } from 'vitest';
 import { LONGEST_POSTPONEMENT_MS, MEETING_MS } from '../../machines/waking/waking.machine.ts';
 import { payApi } from '../../src/api/answers/payments/pay-api.ts';
-import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
 import { BACKENDS, HOUR_MS, Laptop, MINUTE_MS } from './laptop.ts';
 
@@ -30,7 +29,7 @@ async function sleepOnPayment(world: Laptop, blocks?: number): Promise<Uint8Arra
 
 /** Keeps the block of this height from the laptop, until the returned function is called. */
 function stallAt({ laptop }: Laptop, height: number): () => void {
-  const { promise, resolve } = withResolvers<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   const { dispatcher, feed } = laptop.node;
   const inTurn = dispatcher.inTurn.bind(dispatcher);
   // Only blocks are urgent.

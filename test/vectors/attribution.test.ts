@@ -1,5 +1,5 @@
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat } from 'uint8arrays/concat';
 import { describe, expect, it } from 'vitest';
 import { hmacSha256, sha256 } from '../../protocols/crypto/hash.ts';
@@ -82,8 +82,8 @@ describe('attribution data', () => {
     .chain((length) => fc.record({ length: fc.constant(length), hop: fc.nat(length - 1) }));
   const upTo = (count: number, of = count) => Array.from({ length: count }, (_, hop) => (of - hop) * 100);
 
-  it('has the hold times up to the hop that failed', () => {
-    fc.assert(
+  it('has the hold times up to the hop that failed', async () => {
+    await fc.assert(
       fc.property(routes, ({ length, hop }) => {
         const secrets = secretsOf(length);
         expect(read(secrets, sendBack(secrets.slice(0, hop + 1), packet))).toEqual(upTo(hop + 1));
@@ -91,8 +91,8 @@ describe('attribution data', () => {
     );
   });
 
-  it('ends at the hop whose packet was changed after it signed it', () => {
-    fc.assert(
+  it('ends at the hop whose packet was changed after it signed it', async () => {
+    await fc.assert(
       fc.property(routes, fc.nat(packet.length - 1), ({ length, hop }, at) => {
         const secrets = secretsOf(length);
         const garble = (sent: Sent, by: number) =>

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
@@ -87,8 +87,8 @@ describe.each(implementations)('$implementation', (curve) => {
     expect(() => curve.signSchnorr(ONE, ZERO)).toThrow(expect.objectContaining({ code: 'invalid_secret_key' }));
   });
 
-  it('accepts a signature of BIP 340 for its hash and key alone', () => {
-    fc.assert(
+  it('accepts a signature of BIP 340 for its hash and key alone', async () => {
+    await fc.assert(
       fc.property(bytes32, secretKey, anyBytes, (hash, key, noise) => {
         const [signature, publicKey] = [curve.signSchnorr(hash, key), curve.publicKey(key)];
         expect(signature).toEqual(wasm.signSchnorr(hash, key));
@@ -117,8 +117,8 @@ describe.each(implementations)('$implementation', (curve) => {
     expect(curve.addPoints([GENERATOR])).toEqual(GENERATOR);
   });
 
-  it('accepts signatures with a low S alone', () => {
-    fc.assert(
+  it('accepts signatures with a low S alone', async () => {
+    await fc.assert(
       fc.property(bytes32, secretKey, (hash, key) => {
         const signature = curve.sign(hash, key);
         expect(valueOf(signature.subarray(32)) <= ORDER / 2n).toBe(true);
@@ -129,8 +129,8 @@ describe.each(implementations)('$implementation', (curve) => {
     );
   });
 
-  it('recovers the key from a signature with a low or a high S', () => {
-    fc.assert(
+  it('recovers the key from a signature with a low or a high S', async () => {
+    await fc.assert(
       fc.property(bytes32, secretKey, (hash, key) => {
         const signature = curve.signRecoverable(hash, key);
         expect(signature.subarray(0, 64)).toEqual(curve.sign(hash, key));
@@ -142,8 +142,8 @@ describe.each(implementations)('$implementation', (curve) => {
     );
   });
 
-  it('gives ECDH as the hash of the compressed shared point', () => {
-    fc.assert(
+  it('gives ECDH as the hash of the compressed shared point', async () => {
+    await fc.assert(
       fc.property(secretKey, secretKey, (a, b) => {
         const shared = curve.multiplyPoint(curve.publicKey(a), b);
         expect(curve.ecdh(curve.publicKey(a), b)).toEqual(sha256(shared));
@@ -208,14 +208,14 @@ describe.each(implementations)('$implementation', (curve) => {
     expect(() => operation(curve)).toThrow(expect.objectContaining({ code }));
   });
 
-  it('answers false for signatures and keys of any wrong form', () => {
+  it('answers false for signatures and keys of any wrong form', async () => {
     const signature = curve.sign(ONE, ONE);
     const zeroed = (from: number, to: number) => Uint8Array.from(signature).fill(0, from, to);
     const overflowing = (from: number, to: number) => Uint8Array.from(signature).fill(255, from, to);
     for (const wrong of [zeroed(0, 32), zeroed(32, 64), overflowing(0, 32), overflowing(32, 64), new Uint8Array(64)]) {
       expect(curve.verify(wrong, ONE, GENERATOR)).toBe(false);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(anyBytes, anyBytes, (noSignature, noKey) => {
         expect(curve.verify(noSignature, ONE, GENERATOR)).toBe(false);
         expect(curve.verify(signature, ONE, noKey)).toBe(false);
@@ -228,8 +228,8 @@ describe.each(implementations)('$implementation', (curve) => {
 });
 
 describe('all implementations', () => {
-  it('give the same results for the same inputs', () => {
-    fc.assert(
+  it('give the same results for the same inputs', async () => {
+    await fc.assert(
       fc.property(bytes32, secretKey, secretKey, (hash, a, b) => {
         // These sums would be zero, which is no key: all refuse it, as the cases above show.
         fc.pre(valueOf(a) + valueOf(b) !== ORDER && (2n * valueOf(a) + valueOf(b)) % ORDER !== 0n);
@@ -252,11 +252,11 @@ describe('all implementations', () => {
     );
   });
 
-  it('judge the same signature alike, whatever was changed in it', () => {
+  it('judge the same signature alike, whatever was changed in it', async () => {
     const key = scalarOf(4711n);
     const publicKey = native.publicKey(key);
     const signature = native.sign(ONE, key);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(63), fc.integer({ min: 1, max: 255 }), (position, change) => {
         const changed = Uint8Array.from(signature);
         changed[position]! ^= change;
@@ -297,7 +297,7 @@ describe('hashes', () => {
 describe('toWitnessSignature', () => {
   it('is the DER form that libsecp256k1 itself gives, and the sighash type', async () => {
     const { default: bindings } = await import('secp256k1/bindings.js');
-    fc.assert(
+    await fc.assert(
       fc.property(bytes32, secretKey, (hash, key) => {
         const signature = native.sign(hash, key);
         const expected = Uint8Array.from([...bindings.signatureExport(signature), SIGHASH_ALL]);

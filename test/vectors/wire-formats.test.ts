@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeMessage, messageTables, type Message, type MessageName } from '../../protocols/wire/messages.ts';
 import { streamMessages } from '../../protocols/wire/streams.ts';
@@ -126,8 +126,8 @@ describe('the message formats of BOLT 1, 2 and 7', () => {
     expect(Object.keys(formats).sort()).toEqual(boltNames.toSorted());
   });
 
-  test.each(boltNames)('%s is written as its BOLT says', (name) => {
-    fc.assert(
+  test.each(boltNames)('%s is written as its BOLT says', async (name) => {
+    await fc.assert(
       fc.property(arbitraries[name] as fc.Arbitrary<Message>, (message) => {
         expect(encodeMessage(message)).toEqual(writeMessage(formats[name], message));
       }),

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { withResolvers } from '../../../src/common/runtime/with-resolvers.ts';
 import { countArgument, refuseArgument } from '../shared/arguments.ts';
 import { table } from '../shared/figures.ts';
 import { BACK_AFTER_TWO_WEEKS, type Plan, type Report } from './plan.ts';
@@ -33,7 +32,7 @@ if (problem !== undefined) {
 }
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
-const baselineWaits = withResolvers<void>();
+const baselineWaits = Promise.withResolvers<void>();
 
 /** A rehearsal that fails must not cost the figures of the others. */
 async function play(name: string, plan: Plan): Promise<Report | undefined> {

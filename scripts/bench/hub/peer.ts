@@ -15,7 +15,6 @@ import type { ChainRpc } from '../../../src/bitcoin/chain/chain.ts';
 import { RpcChain } from '../../../src/bitcoin/chain/rpc-chain.ts';
 import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
 import { systemClock as clock } from '../../../src/common/runtime/clock.ts';
-import { withResolvers } from '../../../src/common/runtime/with-resolvers.ts';
 import { behaviourOf } from '../../../src/daemon/behaviour.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.ts';
@@ -138,7 +137,7 @@ export class Peer {
   async pay(invoice: string): Promise<Output<'payment'>> {
     let payment = await this.api.pay({ invoice });
     while (payment.status === 'inFlight') {
-      const { promise, resolve } = withResolvers<void>();
+      const { promise, resolve } = Promise.withResolvers<void>();
       const unsubscribe = this.#events.subscribe((event) => {
         if (event.type === 'payment' && event.paymentHash === payment.paymentHash) resolve();
       });

@@ -51,7 +51,7 @@ export async function load(url: URL, { connections, seconds, authorize, nextKey 
           };
           socket.once('connect', send);
           socket.once('error', reject);
-          socket.on('data', (data) => {
+          socket.on('data', (data: Buffer) => {
             if (!data.subarray(-END.length).equals(END)) {
               reject(new Error(`expected a quote, got: ${data.toString().slice(0, 500)}`));
               socket.destroy();

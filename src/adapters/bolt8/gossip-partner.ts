@@ -7,7 +7,6 @@ import { peerText, printable } from '../../../protocols/wire/peer-text.ts';
 import { memoized } from '../../common/memoized.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { GossipSyncError } from '../../lightning/gossip/errors.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
@@ -100,7 +99,7 @@ export class GossipPartner {
   ): AsyncGenerator<Uint8Array, void> {
     const { clock, limits, link } = this.#options;
     const before = this.#asked;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#asked = promise;
     try {
       await before;

@@ -27,7 +27,6 @@ import { wholeFrames } from './patches/fewer-writes.ts';
 import { patchKeySignatures } from './patches/key-signatures.ts';
 import { muxer } from './patches/muxer.ts';
 import { keepPinging } from './patches/pings.ts';
-import { polyfillWithResolvers } from './patches/polyfill.ts';
 import { webSocketTransport } from './patches/websockets.ts';
 import { circuitTransport } from './relay/circuit-transport.ts';
 import { announceFilter, dnsaddrOutsideTor } from './tor-addresses.ts';
@@ -79,7 +78,6 @@ const PUSH_DELAY_MS = 10;
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
   const { limits, privateKey, misbehavingPeers, clock = systemClock, dialer = new Dialer() } = options;
-  polyfillWithResolvers();
   patchKeySignatures();
   const isRefused = (peer: PeerId): boolean => {
     const nodeId = nodeIdOf(peer.toString());

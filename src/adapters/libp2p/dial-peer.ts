@@ -1,7 +1,6 @@
 import type { Connection, Libp2p, PeerId } from '@libp2p/interface';
 import { CODE_P2P, multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { NetworkError, messageOf } from '../../lightning/network/errors.ts';
 import { deadline } from '../tcp/deadline.ts';
 import type { NodeServices } from './create-node.ts';
@@ -178,7 +177,7 @@ async function firstToConnect(
 ): Promise<Connection | undefined> {
   const search = new AbortController();
   const endSearch = (): void => search.abort(signal.reason);
-  const first = withResolvers<Connection | undefined>();
+  const first = Promise.withResolvers<Connection | undefined>();
   const failures: unknown[] = [];
   const onConnected = (connection: Connection): void => {
     // A late direct connection stays, since libp2p may have given it to another caller too.
@@ -189,7 +188,7 @@ async function firstToConnect(
   const tryAll = async (): Promise<undefined> => {
     const running: Promise<unknown>[] = [];
     for await (const attempt of attempts(search.signal)) {
-      const next = withResolvers<void>();
+      const next = Promise.withResolvers<void>();
       const cancel = clock.setTimer(HEAD_START_MS, next.resolve);
       const ended = attempt(search.signal).then(onConnected, (error: unknown) => failures.push(error));
       running.push(ended.finally(next.resolve));

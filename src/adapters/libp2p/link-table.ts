@@ -2,7 +2,6 @@ import type { Connection, Stream } from '@libp2p/interface';
 import { CHANNEL_PROTOCOL } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { NetworkError, messageOf } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { NetworkHandlers } from '../../lightning/network/network.ts';
@@ -108,7 +107,7 @@ export class LinkTable {
     if (this.#stopped) throw new NetworkError('network_stopped', 'the network is stopped');
     const peer = this.#peer(nodeId);
     if (peer.up !== undefined) return;
-    const waiting = withResolvers<void>();
+    const waiting = Promise.withResolvers<void>();
     const onAbort = (): void => waiting.reject(noLink(nodeId, 'no answer in time', false));
     signal.addEventListener('abort', onAbort);
     peer.waiting.add(waiting);

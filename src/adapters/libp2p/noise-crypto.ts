@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, diffieHellman, generateKeyPairSync } from 'node:crypto';
-import type { JsonWebKey, KeyObject } from 'node:crypto';
+import type { KeyObject, webcrypto } from 'node:crypto';
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise';
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
 import { fromString, toString } from 'uint8arrays';
@@ -31,12 +31,12 @@ export const noiseCrypto: ICryptoInterface = {
 
 /**
  * Returns a new private key. The call that makes the key also encodes it, since a later `export` can freeze the process
- * for good: Node.js 20 holds the key's lock while it builds a JWK, and if the garbage collector frees the job that made
+ * for good: Node.js may hold the key's lock while it builds a JWK, and if the garbage collector frees the job that made
  * the key just then, that job waits for the same lock.
  */
-function generateJwk(): JsonWebKey {
+function generateJwk(): webcrypto.JsonWebKey {
   const jwk = { format: 'jwk' };
   // The types of Node.js lack this encoding, which its documentation has.
   const generate = generateKeyPairSync as (type: 'x25519', options: object) => { privateKey: object };
-  return generate('x25519', { privateKeyEncoding: jwk, publicKeyEncoding: jwk }).privateKey as JsonWebKey;
+  return generate('x25519', { privateKeyEncoding: jwk, publicKeyEncoding: jwk }).privateKey as webcrypto.JsonWebKey;
 }

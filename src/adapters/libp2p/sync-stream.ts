@@ -1,7 +1,6 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import { GOSSIP_SYNC_PROTOCOL } from '../../../protocols/ids.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { NetworkError, messageOf } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { FrameDecoder, encodeFrames } from '../tcp/framing.ts';
@@ -166,7 +165,7 @@ class FrameReader {
   }
 
   async #happened(): Promise<void> {
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
     const cancel = this.#clock.setTimer(this.#idleTimeoutMs, () => {
       this.#fail(`nothing happened for ${this.#idleTimeoutMs} ms`);

@@ -8,8 +8,8 @@ export interface Deadline {
 }
 
 /**
- * Returns a signal that aborts after `delayMs`, or with its parent. Its timer keeps it alive. Node 20 may collect the
- * signal of `AbortSignal.timeout` as garbage while an `AbortSignal.any` of it is awaited, and then neither ever aborts.
+ * Returns a signal that aborts after `delayMs`, or with its parent. Unlike `AbortSignal.timeout`, it follows `clock`,
+ * and its timer can be released early.
  */
 export function deadline(clock: Clock, delayMs: number, parent?: AbortSignal): Deadline {
   const controller = new AbortController();

@@ -136,7 +136,7 @@ export class SignaturePool implements SignatureChecker {
     const idle = setTimeout(() => thread.batches.length === 0 && this.#end(thread), IDLE_MS).unref();
     const thread: Thread = { worker, idle, batches: [] };
     worker.on('message', (verdicts: Uint8Array) => this.#answer(thread, verdicts));
-    worker.on('error', (error) => this.#lost(thread, error));
+    worker.on('error', (error: Error) => this.#lost(thread, error));
     worker.on('exit', (code) => this.#lost(thread, new Error(`it ended with status ${code}`)));
     this.#threads.add(thread);
     return thread;

@@ -2,7 +2,6 @@
 import type { Socket } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { harmless } from '../../../protocols/harmless-text.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { openSocket } from '../tcp/dialer.ts';
 
 /** The replies to this node's commands have a few hundred bytes. */
@@ -42,7 +41,7 @@ export class ControlConnection {
 
   /** Returns the lines of the reply without their status. Rejects with `ControlRefusal`, or with why there is no reply. */
   async ask(command: string, signal: AbortSignal): Promise<string[]> {
-    const { promise, resolve, reject } = withResolvers<string[]>();
+    const { promise, resolve, reject } = Promise.withResolvers<string[]>();
     const look = (): void => {
       const [whole, before = '', status, last = ''] = REPLY.exec(this.#received) ?? [];
       if (whole !== undefined) {

@@ -9,7 +9,6 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
 import { deadline } from '../tcp/deadline.ts';
 import { openSocket } from '../tcp/dialer.ts';
@@ -80,7 +79,7 @@ export class TorWatch {
 
   async #run(alarms: Pick<Alarms, 'raise' | 'clear'>): Promise<void> {
     while (!this.#tasks.isStopped) {
-      const { promise: woken, resolve } = withResolvers<void>();
+      const { promise: woken, resolve } = Promise.withResolvers<void>();
       this.#wake = resolve;
       const status = await this.#check();
       if (this.#tasks.isStopped) return;

@@ -1,7 +1,6 @@
 import { HEADER_BYTES, readHeader, workOf, type Header } from '../../../protocols/bitcoin/header.ts';
 import { MAX_HEADERS, NO_HASH, PROTOCOL_VERSION, type BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { askForBlock } from './blocks.ts';
 import { faultOfHeader } from './header-rules.ts';
@@ -98,7 +97,7 @@ export class HeaderSync {
   /** A peer keeps its turn while it quickly gives new headers. The turn of one that stalls ends without its answer. */
   async #readInTurn(peer: Peer, reading: Reading): Promise<Reading | undefined> {
     const { store, clock } = this.#options;
-    const [before, turn] = [this.#lastTurn, withResolvers<void>()];
+    const [before, turn] = [this.#lastTurn, Promise.withResolvers<void>()];
     this.#lastTurn = turn.promise;
     peer.isInLine = true;
     await before;

@@ -6,7 +6,6 @@ import { INVENTORY, type BitcoinMessage } from '../../../protocols/bitcoin/messa
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import { localTime } from '../../common/local-time.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { Block, BlockRef, Chain, ChainEvent, LightBackend } from '../chain/chain.ts';
 import {
   ChainRpcError,
@@ -52,7 +51,7 @@ export class LightChain implements Chain {
   readonly #relay: Relay;
   readonly #followers = new Set<LightFollower>();
   readonly #actor = createActor(lightChainMachine).start();
-  #change = withResolvers<void>();
+  #change = Promise.withResolvers<void>();
   #askedAtMs = 0;
   /** The height of the tip when all peers were last asked for headers. */
   #askedAtHeight = 0;
@@ -333,7 +332,7 @@ export class LightChain implements Chain {
     const nowMs = this.#options.clock.now();
     this.#actor.send({ type: 'counted', nowMs, numWanted, numReady: ready.length, numHeard });
     this.#change.resolve();
-    this.#change = withResolvers<void>();
+    this.#change = Promise.withResolvers<void>();
   }
 }
 

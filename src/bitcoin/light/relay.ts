@@ -5,7 +5,6 @@ import { displayHash } from '../../../protocols/hex.ts';
 import { MAX_SATOSHIS, type DisplayTxid } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { Block } from '../chain/chain.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import type { Peer } from './peer.ts';
@@ -85,7 +84,7 @@ export class Relay {
     const order = [...peers.slice(at), ...peers.slice(0, at)];
     const told = new Set<Peer>();
     const entries = transactions.map((transaction): Outgoing => {
-      const fate = withResolvers<'relayed' | 'unknown'>();
+      const fate = Promise.withResolvers<'relayed' | 'unknown'>();
       const before = this.#outgoing.get(transaction.getId());
       const entry = {
         transaction,

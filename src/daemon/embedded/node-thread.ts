@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { ApiError, ConnectionError } from '../../api/api-error.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { callRateFunction, type RateFunction } from '../config/rate-functions.ts';
 import type { Failure, Request, ThreadData, ToApp, ToThread } from './messages.ts';
 import type { NodeOptions, ThreadOptions } from './options.ts';
@@ -26,9 +25,9 @@ export class NodeThread {
   readonly #worker: Worker;
   readonly #logTo: NodeOptions['logTo'];
   readonly #rateFunctions: readonly RateFunction[];
-  readonly #serving = withResolvers<void>();
-  readonly #up = withResolvers<void>();
-  readonly #ended = withResolvers<void>();
+  readonly #serving = Promise.withResolvers<void>();
+  readonly #up = Promise.withResolvers<void>();
+  readonly #ended = Promise.withResolvers<void>();
   readonly #pending = new Map<number, Pending>();
   readonly #listeners = new Map<number, Listener>();
   #nextId = 0;
@@ -98,7 +97,7 @@ export class NodeThread {
   async #ask(id: number, request: Request, signal: AbortSignal | undefined): Promise<unknown> {
     signal?.throwIfAborted();
     if (this.#gone !== undefined) throw this.#gone;
-    const { promise, resolve, reject } = withResolvers<unknown>();
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const abort = (): void => {
       this.#post({ type: 'cancel', id });
       reject(signal?.reason);

@@ -6,7 +6,6 @@ import { checkBackend } from '../../bitcoin/chain/backend.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { NODE_MIGRATIONS } from '../../features/all/node.ts';
 import { TWO_STATES } from '../../features/failover/advice.ts';
@@ -74,7 +73,7 @@ export async function startFailover(
   const host = opened;
   const events = loggedEvents(logger);
   const stopping = new AbortController();
-  const first = withResolvers<RunningNode>();
+  const first = Promise.withResolvers<RunningNode>();
 
   async function runNode({ database, gate, signal: over }: Lead): Promise<void> {
     // The log holds the past of the seed, so its words ask for no search of the chain.

@@ -18,7 +18,6 @@ import { createSigner } from '../../bitcoin/keys/signer.ts';
 import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock as clock } from '../../common/runtime/clock.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { lastCommitOf } from '../../common/storage/last-commit.ts';
 import { pairingOf, staticKeyOf } from '../../features/signer/pairing.ts';
@@ -45,7 +44,7 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
   const { network, descriptor, rescanFrom } = settings;
   const seed = seedFromMnemonic(mnemonic);
   const keys = createSigner(seed, network);
-  const ended = withResolvers<void>();
+  const ended = Promise.withResolvers<void>();
   signal.addEventListener('abort', () => ended.resolve());
   const release: (() => unknown)[] = [lockDataFolder(folder).release];
   try {

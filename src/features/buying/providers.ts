@@ -5,7 +5,6 @@ import { hasFeature } from '../../../protocols/wire/features.ts';
 import { nodeName } from '../../api/answers/channels/shown-channel.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { reasonOf } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
@@ -107,7 +106,7 @@ export class Providers {
   ): Promise<Answer<T>[]> {
     const { peers, clock, settings } = this.#parts;
     const answers = providers.map((provider): Answer<T> => ({ provider, refusal: 'it did not answer in time' }));
-    const good = withResolvers<void>();
+    const good = Promise.withResolvers<void>();
     const all = Promise.all(
       providers.map(async (provider, index) => {
         try {

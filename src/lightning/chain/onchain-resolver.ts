@@ -29,7 +29,6 @@ import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { ChannelTest } from '../channels/channel-table.ts';
 import { isOnChain } from '../channels/channel-tests.ts';
@@ -194,7 +193,7 @@ export class OnchainResolver {
   update(): void {
     if (this.#isScheduled || this.#tasks.isStopped || !this.#options.isCurrent()) return;
     this.#isScheduled = true;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#updated = promise;
     this.#options.schedule(() => {
       this.#isScheduled = false;

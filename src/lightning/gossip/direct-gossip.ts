@@ -1,7 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { GossipLimits } from './limits.ts';
 
 /** Says what a pause of a peer's link would hold up beside gossip: nothing, a channel, or HTLCs in flight. */
@@ -70,7 +69,7 @@ export class DirectGossip {
     const queue = this.#queues.get(peer);
     if (queue === undefined || !this.#isFull(peer, queue.items.length) || stakeOf(peer) === 'htlcs') return undefined;
     if (queue.pause !== undefined) return queue.pause.promise;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const end = (): void => {
       cancel();
       queue.pause = undefined;

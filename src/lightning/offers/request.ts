@@ -5,7 +5,6 @@ import { OfferError } from '../../../protocols/offer/errors.ts';
 import { decodeInvoiceError } from '../../../protocols/offer/invoice-error.ts';
 import { CONTENT_TYPES } from '../../../protocols/onion/message-payload.ts';
 import type { Hangup } from '../../common/hangup.ts';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { OnionMessageError } from '../onion-messages/errors.ts';
 import type { Content, Destination, Received } from '../onion-messages/types.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../payments/sending/payment-request.ts';
@@ -41,7 +40,7 @@ export class Request<Answer> {
   readonly answer: Promise<Answer>;
   readonly #node: Pick<Surroundings, 'messenger' | 'clock'>;
   readonly #options: RequestOptions<Answer>;
-  readonly #outcome = withResolvers<Answer>();
+  readonly #outcome = Promise.withResolvers<Answer>();
   readonly #sending = new AbortController();
   readonly #abandon = (): void => this.#step({ type: 'abandon' });
   #cancelTimer = (): void => {};

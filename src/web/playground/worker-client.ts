@@ -1,6 +1,5 @@
 /** Starts the worker, and gives it the place of the dashboard's server. */
 import { batch, signal } from '@preact/signals';
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { PlaygroundAnswer, Progress } from '../../devnet/playground/contract.ts';
 import { connection, dispatch } from '../dashboard/api/events.ts';
 import { setTransport } from '../dashboard/api/request.ts';
@@ -43,7 +42,7 @@ export function startWorker(situation: Situation): void {
   setTransport(async (request, abort) => {
     abort?.throwIfAborted();
     const id = ++lastId;
-    const { promise, resolve, reject } = withResolvers<PlaygroundAnswer>();
+    const { promise, resolve, reject } = Promise.withResolvers<PlaygroundAnswer>();
     const giveUp = (): void => {
       post({ type: 'abort', id });
       reject(abort?.reason);

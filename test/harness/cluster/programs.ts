@@ -10,9 +10,6 @@ import type { Edge } from '../../../src/devnet/cluster/topology.ts';
 
 export const repo = resolve(import.meta.dirname, '../../..');
 
-/** Where the tests run on a later Node.js, this is the oldest one that Runnel supports. */
-export const oldestNode = process.env.RUNNEL_OLDEST_NODE ?? process.execPath;
-
 /** Builds what `scripts/cluster` builds, unless it is up to date. */
 export function compilePrograms(): void {
   execFileSync(process.execPath, ['scripts/setup/main.mjs', 'cluster'], { cwd: repo, stdio: 'inherit' });

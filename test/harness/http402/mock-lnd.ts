@@ -14,7 +14,7 @@ export function mockLnd(folder: string, sell: Sell): Http2SecureServer {
   const macaroon = newMacaroon({ identifier: 'invoices', rootKey: new Uint8Array(32), version: 2 });
   writeFileSync(join(folder, 'invoice.macaroon'), macaroon.exportBinary());
   const server = createSecureServer(ownCertificate(folder, ['localhost'], Date.now()));
-  server.on('stream', (stream, { ':path': path }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path }) => {
     if (path !== '/lnrpc.Lightning/AddInvoice') throw new Error(`aperture calls ${path}`);
     addInvoice(stream, sell);
   });

@@ -84,7 +84,7 @@ export class LdkSockets {
       hash: () => id,
     });
     this.#open.set(socket, descriptor);
-    socket.on('data', (data) => this.#read(socket, data));
+    socket.on('data', (data: Buffer) => this.#read(socket, data));
     socket.on('drain', () => {
       if (!this.#open.has(socket)) return;
       if (!this.#peers.write_buffer_space_avail(descriptor).is_ok()) this.#drop(socket);

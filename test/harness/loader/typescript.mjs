@@ -23,7 +23,7 @@ export async function load(url, context, nextLoad) {
   const text = readFileSync(path, 'utf8');
   const options = {
     loader: 'ts',
-    target: 'node20.19',
+    target: 'node26',
     sourcefile: path,
     sourcemap: 'inline',
     sourcesContent: false,

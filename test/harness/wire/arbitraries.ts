@@ -1,4 +1,5 @@
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { MAX_MSAT, MAX_SATOSHIS } from '../../../protocols/units.ts';
 import type { Message, MessageName, MessageOf } from '../../../protocols/wire/messages.ts';

@@ -17,8 +17,8 @@ const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const valueOf = ({ fields }: Decoded, name: string) => fields.find((field) => field.name === name);
 
 describe('a message by field', () => {
-  it('has every field that any message has, by its name and in its order, and passes for what the API tells', () => {
-    fc.assert(
+  it('has every field that any message has, by its name and in its order, and passes for what the API tells', async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         const decoded = decodeWire(encodeMessage(message));
         const names = Object.entries(message).flatMap(([name, value]) =>
@@ -123,8 +123,8 @@ describe('a message by field', () => {
     expect(valueOf(error, 'data')).toEqual({ name: 'data', type: 'text', value: '<b>no</b>?[31m?' });
   });
 
-  it('does not throw over bytes that are no message', () => {
-    fc.assert(
+  it('does not throw over bytes that are no message', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (anything) => void z.decode(decodedSchema, decodeWire(anything))),
     );
     expect(decodeWire(bytes(3)).name).toBe('unreadable');

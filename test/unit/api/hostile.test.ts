@@ -1,6 +1,6 @@
 // @module-tag long
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { contract, methodNames } from '../../../src/features/all/contract.ts';
 import { ask, fake, post, server, start, stop } from '../../harness/api/http.ts';

@@ -1,5 +1,6 @@
 // @module-tag long
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { csvLine } from '../../../src/cli/csv/csv.ts';
 import { contract } from '../../../src/features/all/contract.ts';
@@ -24,9 +24,9 @@ describe('a line of CSV', () => {
     expect(csvLine(['\u001b[2Jred\r\nfox\u202e'])).toBe('"\ufffd[2Jred\r\nfox\ufffd"\r\n');
   });
 
-  it('gives a strict reader the same cells again', () => {
+  it('gives a strict reader the same cells again', async () => {
     const texts = fc.array(fc.string({ unit: 'grapheme' }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (cells) => {
         const [read = [], ...others] = parseCsv(csvLine(cells));
         expect(others).toEqual([]);

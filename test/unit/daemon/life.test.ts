@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { withResolvers } from '../../../src/common/runtime/with-resolvers.ts';
 import type { ChainConnection } from '../../../src/daemon/chain-connection.ts';
 import { NodeLife } from '../../../src/daemon/node-life.ts';
 import type { NodeApi } from '../../../src/features/all/contract.ts';
@@ -9,7 +8,7 @@ import { silentLog } from '../../harness/node/node-parts.ts';
 /** A node whose chain comes, or turns out to be of no use, when the test says so. */
 function waiting() {
   const log: string[] = [];
-  const chain = withResolvers<void>();
+  const chain = Promise.withResolvers<void>();
   const connection: Pick<ChainConnection, 'ready' | 'close'> = {
     async ready(signal, onWaiting) {
       onWaiting();

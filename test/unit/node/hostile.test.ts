@@ -1,6 +1,6 @@
 // @module-tag long
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString, toString } from 'uint8arrays';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeInvoice } from '../../../protocols/invoice/encode.ts';

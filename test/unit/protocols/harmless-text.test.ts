@@ -1,5 +1,5 @@
 /** Strangers' text for people: what shapes letters stays, what deceives goes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeAlias, encodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { harmless } from '../../../protocols/harmless-text.ts';
@@ -41,12 +41,12 @@ describe('text of strangers', () => {
 
   it.each(deceiving)('loses what %s', (_, text, shown) => expect(harmless(text)).toBe(shown));
 
-  it('is the same after a second time, whatever it is', () => {
+  it('is the same after a second time, whatever it is', async () => {
     const character = fc.oneof(
       fc.constantFrom(...'\u200c\u200d\u202e\u001b👩مaක්'),
       fc.string({ unit: 'binary', minLength: 1, maxLength: 1 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(character, { maxLength: 30 }), (characters) => {
         const shown = harmless(characters.join(''));
         expect(harmless(shown)).toBe(shown);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeJson, encodeJson, JsonError } from '../../../protocols/json.ts';
 
@@ -21,8 +21,8 @@ const { value } = fc.letrec((tie) => ({
 }));
 
 describe('encodeJson and decodeJson', () => {
-  test('bring any plain value back as it was', () => {
-    fc.assert(
+  test('bring any plain value back as it was', async () => {
+    await fc.assert(
       fc.property(value, (original) => {
         expect(decodeJson(encodeJson(original))).toStrictEqual(original);
       }),
@@ -30,8 +30,8 @@ describe('encodeJson and decodeJson', () => {
     );
   });
 
-  test('write the same text with the texts of parts that were written before', () => {
-    fc.assert(
+  test('write the same text with the texts of parts that were written before', async () => {
+    await fc.assert(
       fc.property(value, value, value, (kept, before, after) => {
         const known = new WeakMap<object, string>();
         for (const whole of [
@@ -43,8 +43,8 @@ describe('encodeJson and decodeJson', () => {
     );
   });
 
-  test('write the same text for the same value, whatever the order of its keys', () => {
-    fc.assert(
+  test('write the same text for the same value, whatever the order of its keys', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.tuple(key, value), { selector: ([name]) => name }), (entries) => {
         const shuffled = [...entries].reverse();
         expect(encodeJson(Object.fromEntries(shuffled))).toBe(encodeJson(Object.fromEntries(entries)));
@@ -52,8 +52,8 @@ describe('encodeJson and decodeJson', () => {
     );
   });
 
-  test('write what JSON.stringify writes where there is nothing special', () => {
-    fc.assert(
+  test('write what JSON.stringify writes where there is nothing special', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (json) => {
         const plain: unknown = JSON.parse(JSON.stringify(json));
         fc.pre(!/"\$/.test(JSON.stringify(plain)));

@@ -1,14 +1,14 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 as nobleSha256, sha512 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hmacSha256, hmacSha512, sha256, sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 
-it('hashes and writes hex in Node.js as a page does, also for a part of a buffer', () => {
+it('hashes and writes hex in Node.js as a page does, also for a part of a buffer', async () => {
   const bytes = fc.uint8Array({ maxLength: 300, size: 'max' }).map((whole) => whole.subarray(1, -1));
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (key, data) => {
       expect(sha256(data)).toStrictEqual(nobleSha256(data));
       expect(hmacSha256(key, data)).toStrictEqual(hmac(nobleSha256, key, data));

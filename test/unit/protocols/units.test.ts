@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { bytesOf, displayTxid, hexOf, txidOf } from '../../../protocols/hex.ts';
 import '../../harness/property-seed.ts';
@@ -20,8 +20,8 @@ const msat = fc.bigInt({ min: 0n, max: MAX_MSAT });
 const txid = fc.uint8Array({ minLength: 32, maxLength: 32 });
 
 describe('amounts', () => {
-  test('are the same after a conversion from sat to msat and back', () => {
-    fc.assert(
+  test('are the same after a conversion from sat to msat and back', async () => {
+    await fc.assert(
       fc.property(sat, (amountSat) => {
         expect(toSatFloor(toMsat(amountSat))).toBe(amountSat);
         expect(toSatCeil(toMsat(amountSat))).toBe(amountSat);
@@ -29,8 +29,8 @@ describe('amounts', () => {
     );
   });
 
-  test('in msat lie between the sat rounded down and the sat rounded up, which differ by one at most', () => {
-    fc.assert(
+  test('in msat lie between the sat rounded down and the sat rounded up, which differ by one at most', async () => {
+    await fc.assert(
       fc.property(msat, (amountMsat) => {
         const [floor, ceil] = [toSatFloor(amountMsat), toSatCeil(amountMsat)];
         expect(toMsat(floor) <= amountMsat && amountMsat <= toMsat(ceil)).toBe(true);
@@ -39,8 +39,8 @@ describe('amounts', () => {
     );
   });
 
-  test('below zero lose what is no whole sat, too', () => {
-    fc.assert(
+  test('below zero lose what is no whole sat, too', async () => {
+    await fc.assert(
       fc.property(msat, (amountMsat) => {
         expect(toSatFloor(-amountMsat)).toBe(-toSatFloor(amountMsat));
       }),
@@ -49,16 +49,16 @@ describe('amounts', () => {
 });
 
 describe('ids', () => {
-  test('are the same after a conversion to hex and back', () => {
-    fc.assert(
+  test('are the same after a conversion to hex and back', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(bytesOf(hexOf(bytes))).toEqual(bytes);
       }),
     );
   });
 
-  test('of transactions are displayed in reverse, and left as they were', () => {
-    fc.assert(
+  test('of transactions are displayed in reverse, and left as they were', async () => {
+    await fc.assert(
       fc.property(txid, (bytes) => {
         const before = hexOf(bytes);
         expect(displayTxid(bytes)).toBe(hexOf(bytes.toReversed()));

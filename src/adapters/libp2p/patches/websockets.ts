@@ -1,7 +1,6 @@
 /**
- * Fits libp2p's WebSocket transport for strangers. By itself it dials through a global that Node.js 20 lacks, takes
- * messages of 100 MiB, never pauses or resets a socket, waits for a request without end, and ends the process at a
- * malformed frame.
+ * Fits libp2p's WebSocket transport for strangers. By itself it takes messages of 100 MiB, never pauses or resets a
+ * socket, waits for a request without end, and ends the process at a malformed frame.
  */
 import { once } from 'node:events';
 import { isIP, type Server, type Socket } from 'node:net';

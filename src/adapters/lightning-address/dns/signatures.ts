@@ -1,5 +1,5 @@
 /** Reads the keys and signatures of DNSSEC, and checks one signature (RFC 4034). */
-import { createHash, createPublicKey, verify, type JsonWebKey } from 'node:crypto';
+import { createHash, createPublicKey, verify, type webcrypto } from 'node:crypto';
 import { Reader } from '../../../../protocols/wire/reader.ts';
 import { Writer } from '../../../../protocols/wire/writer.ts';
 import { CLASS_INTERNET, type DnsRecord } from './message.ts';
@@ -71,14 +71,14 @@ export function isKeyOf(ds: Uint8Array, zone: Name, key: Uint8Array): boolean {
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64url');
 
 /** RFC 3110, 2. Longer exponents are not used, and would make a check slow. */
-function rsaKey(key: Uint8Array): JsonWebKey {
+function rsaKey(key: Uint8Array): webcrypto.JsonWebKey {
   const end = 1 + (key[0] ?? 0);
   if (end < 2 || end > 9) throw new RangeError('the exponent is too long');
   return { kty: 'RSA', e: base64(key.subarray(1, end)), n: base64(key.subarray(end)) };
 }
 
 /** RFC 6605, 4. */
-const curveKey = (crv: string, key: Uint8Array): JsonWebKey => ({
+const curveKey = (crv: string, key: Uint8Array): webcrypto.JsonWebKey => ({
   kty: 'EC',
   crv,
   x: base64(key.subarray(0, key.length / 2)),
@@ -86,7 +86,7 @@ const curveKey = (crv: string, key: Uint8Array): JsonWebKey => ({
 });
 
 /** BIP 353 forbids the algorithms that use SHA-1. */
-const ALGORITHMS: Readonly<Record<number, { hash: string | null; jwk(key: Uint8Array): JsonWebKey }>> = {
+const ALGORITHMS: Readonly<Record<number, { hash: string | null; jwk(key: Uint8Array): webcrypto.JsonWebKey }>> = {
   8: { hash: 'sha256', jwk: rsaKey },
   10: { hash: 'sha512', jwk: rsaKey },
   13: { hash: 'sha256', jwk: (key) => curveKey('P-256', key) },

@@ -1,7 +1,6 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import { withResolvers } from '../../../common/runtime/with-resolvers.ts';
 import { MAX_BOLT_MESSAGE_BYTES, NetworkError, messageTooLarge } from '../../../lightning/network/errors.ts';
 import type { NetworkErrorCode } from '../../../lightning/network/errors.ts';
 import type { Network, NetworkHandlers } from '../../../lightning/network/network.ts';
@@ -186,7 +185,7 @@ class MemoryNetwork implements Network, LinkOwner {
     if (this.ends.get(nodeId)?.state === 'up') return;
     const running = this.#dials.get(nodeId);
     if (running !== undefined) return running.promise;
-    const dial = withResolvers<void>();
+    const dial = Promise.withResolvers<void>();
     this.#dials.set(nodeId, dial);
     this.#hub.clock.setTimer(this.#hub.course(this.nodeId, nodeId).delayMs(0), () => this.#arriveAt(nodeId, address));
     return dial.promise;

@@ -70,7 +70,6 @@ export async function stageInProcess({ finalityBlocks, signers }: Scenario, plan
 }
 
 export async function stageOnProcesses({ topology, seed }: Plan): Promise<RunningStage> {
-  // Node.js 20 may fail to link modules that are imported side by side.
   const { processMesh } = await import('../processes/mesh.ts');
   const { ProcessHost } = await import('../processes/host.ts');
   const host = await ProcessHost.start(topology, { seed: `scenario ${seed}`, chain: 'embedded' });

@@ -14,7 +14,6 @@ import type { NodeApi } from '../../../api/contract.ts';
 import type { SignerInfo } from '../../../api/contract/node.ts';
 import type { CoreParts, RemoteSigner } from '../../../api/core-parts.ts';
 import { LOCKED_OUT_ADVICE } from '../../../common/alarms/alarm-advice.ts';
-import { withResolvers } from '../../../common/runtime/with-resolvers.ts';
 import type { Recovery } from '../../../lightning/backup/backups.ts';
 import { nameOf } from '../../../lightning/chain/onchain-resolver.ts';
 import type { Effects } from '../../../lightning/channels/channel-outbox.ts';
@@ -54,8 +53,8 @@ export class LinkedSigner implements RemoteSigner {
   readonly #where: string;
   readonly #tasks: CoreParts['tasks'];
   readonly #fetching = new Set<number>();
-  readonly #tried = withResolvers<void>();
-  readonly #reached = withResolvers<void>();
+  readonly #tried = Promise.withResolvers<void>();
+  readonly #reached = Promise.withResolvers<void>();
   /** The signer's confirmed channels that the node did not know when the two last compared. */
   #unknown: number[] = [];
   #raised = new Set<string>();

@@ -11,13 +11,28 @@ export interface HonoContextLike {
     readonly raw: Request;
     readonly method: string;
     readonly path: string;
-    readonly routePath: string;
+    /** Hono 5 has removed this. */
+    readonly routePath?: string;
+    readonly routeIndex?: number;
     query(name: string): string | undefined;
     header(name: string): string | undefined;
   };
   get res(): Response;
   set res(response: Response | undefined);
   readonly finalized: boolean;
+}
+
+type Matches = readonly [readonly (readonly [readonly [unknown, { readonly path: string }]])[]];
+
+/**
+ * Hono 5 offers the pattern only through `hono/route`, which an app without Hono could not bundle. So we read the matched
+ * routes as that module does, from the request's only property with a symbol as its key.
+ */
+function routePathOf(req: HonoContextLike['req']): string {
+  if (req.routePath !== undefined) return req.routePath;
+  const [key = ''] = Object.getOwnPropertySymbols(Object.getPrototypeOf(req));
+  const matches = Reflect.get(req, key) as Matches | undefined;
+  return matches?.[0][req.routeIndex ?? 0]?.[0][1].path ?? '*';
 }
 
 /** Makes a middleware that lets only paid requests go on. */
@@ -31,8 +46,8 @@ export function paidHono<Context extends HonoContextLike>(
     const { raw } = req;
     // Earlier middleware, such as that for CORS, has put its headers here.
     const own = (): Headers => context.res.headers;
-    // Once the handler has run, `routePath` is its pattern.
-    const route = (): string => `${raw.method} ${req.routePath}`;
+    // Once the handler has run, this is its pattern.
+    const route = (): string => `${raw.method} ${routePathOf(req)}`;
     const response =
       raw.method === 'OPTIONS'
         ? responseOf(preflight, own())

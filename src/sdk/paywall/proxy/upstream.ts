@@ -57,7 +57,7 @@ export async function askUpstream(
   if (request.headers.host !== undefined) headers['x-forwarded-host'] = request.headers.host;
   if (sender.address !== undefined) headers['x-forwarded-for'] = sender.address;
   const hasBody = 'transfer-encoding' in headers || Number(headers['content-length']) > 0;
-  // Without this strategy, Node.js 20 would hold thousands of chunks of an upload in memory.
+  // Without this strategy, Node.js may hold thousands of chunks of an upload in memory.
   const body = hasBody ? Readable.toWeb(request, { strategy: { highWaterMark: 1 } }) : null;
   // From a URL, httpxy would take an IPv6 address with its brackets.
   const address =

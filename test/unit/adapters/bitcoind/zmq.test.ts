@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat, fromString } from 'uint8arrays';
 import { afterEach, describe, expect, it } from 'vitest';
 import { endpointOf, subscribe, zmqBlockNotices } from '../../../../src/adapters/bitcoind/block-notices.ts';
@@ -39,11 +39,11 @@ function read(...pieces: readonly Uint8Array[]): string[] {
 }
 
 describe("a ZeroMQ publisher's bytes", () => {
-  it('are read in pieces of any length', () => {
+  it('are read in pieces of any length', async () => {
     const all = concat([greeting, ready, notice, notice]);
     expect(read(all)).toEqual(['ready', 'message', 'message']);
     expect(read(...Array.from(all, (byte) => Uint8Array.of(byte)))).toEqual(['ready', 'message', 'message']);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(all.length)), (cuts) => {
         const places = [0, ...cuts.toSorted((a, b) => a - b), all.length];
         const pieces = places.slice(1).map((end, i) => all.subarray(places[i], end));
@@ -93,9 +93,9 @@ describe("a ZeroMQ publisher's bytes", () => {
     expect(() => read(...pieces)).toThrow(ZmqError);
   });
 
-  it('never crash the reader, even if they are random', () => {
+  it('never crash the reader, even if they are random', async () => {
     const start = fc.constantFrom(new Uint8Array(), greeting, concat([greeting, ready]));
-    fc.assert(
+    await fc.assert(
       fc.property(start, fc.uint8Array({ maxLength: 600 }), (known, bytes) => {
         try {
           read(known, bytes);

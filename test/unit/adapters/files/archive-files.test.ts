@@ -3,7 +3,7 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { constants, gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { archiveFilesIn } from '../../../../src/adapters/files/archive-files.ts';
 import { checkArchiveFile, recoverArchiveFile } from '../../../../src/adapters/files/archive-recovery.ts';

@@ -1,11 +1,9 @@
 import { multiaddrConnectionPair } from '@libp2p/utils';
 import { expect, it } from 'vitest';
 import { muxer } from '../../../../src/adapters/libp2p/patches/muxer.ts';
-import { polyfillWithResolvers } from '../../../../src/adapters/libp2p/patches/polyfill.ts';
 
 // Without the mend, yamux throws in a microtask, which fails the run as an uncaught exception.
 it('outlives a new stream on a connection whose end it has not heard of', async () => {
-  polyfillWithResolvers();
   const [near] = multiaddrConnectionPair();
   near.abort(new Error('the peer was killed'));
   const stream = await muxer({ enableKeepAlive: false })().createStreamMuxer(near).createStream();

@@ -14,7 +14,6 @@ import {
 } from '../../../../src/adapters/libp2p/patches/key-checks.ts';
 import { keepPinging } from '../../../../src/adapters/libp2p/patches/pings.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
-import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { settled, VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { defaultMeshLimits } from '../../../../src/lightning/network/limits.ts';
 
@@ -147,7 +146,7 @@ it('a connection stays if thirty streams arrive before it is ready', async () =>
   const [dialer, busy] = [await started(1), await started(2)];
   await busy.handle('/early', (stream) => void stream.close());
   const { connectionGater } = (busy as unknown as { components: { connectionGater: ConnectionGater } }).components;
-  const ready = withResolvers<boolean>();
+  const ready = Promise.withResolvers<boolean>();
   connectionGater.denyInboundUpgradedConnection = () => ready.promise;
   const connection = await dialer.dial(busy.getMultiaddrs());
   const streams = Promise.all(Array.from({ length: 30 }, () => connection.newStream('/early')));

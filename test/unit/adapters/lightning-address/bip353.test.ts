@@ -2,7 +2,7 @@
 // @module-tag long
 import { createHash } from 'node:crypto';
 import { base32hexnopad } from '@scure/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { writeOffer } from '../../../../protocols/offer/offer.ts';
 import { AddressResolver, MAX_LOOK_UPS } from '../../../../src/adapters/lightning-address/address-resolver.ts';

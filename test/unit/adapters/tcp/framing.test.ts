@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameDecoder, encodeFrames } from '../../../../src/adapters/tcp/framing.ts';
 
@@ -33,11 +33,11 @@ describe('framing', () => {
     }
   });
 
-  it('reads the same messages however the bytes are split', () => {
+  it('reads the same messages however the bytes are split', async () => {
     const message = fc.uint8Array({ minLength: 2, maxLength: 600 });
     const cut = fc.record({ size: fc.integer({ min: 1, max: 200 }), read: fc.boolean() });
-    fc.assert(
-      fc.property(fc.array(message, { maxLength: 20 }), fc.infiniteStream(cut), (sent, cuts) => {
+    await fc.assert(
+      fc.property(fc.array(message, { maxLength: 20 }), fc.iterator(cut, { minLength: Infinity }), (sent, cuts) => {
         const decoder = new FrameDecoder();
         let rest = encodeFrames(sent);
         const found: Uint8Array[] = [];

@@ -1,5 +1,5 @@
 import { Block, Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { fetchBlock } from '../../../../src/bitcoin/chain/answers.ts';
@@ -42,8 +42,8 @@ const witnesses = fc.array(fc.array(fc.uint8Array({ minLength: 1, maxLength: 300
 const item = [Uint8Array.of(7)];
 
 describe('the roots of a block', () => {
-  it('are right if the library made them', () => {
-    fc.assert(
+  it('are right if the library made them', async () => {
+    await fc.assert(
       fc.property(witnesses, (each) => passes(blockOf(each).toBuffer())),
       { seed: SEED },
     );

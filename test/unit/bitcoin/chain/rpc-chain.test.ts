@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { btcToSat, satToBtc } from '../../../../src/bitcoin/chain/amounts.ts';
 import type { ChainRpc } from '../../../../src/bitcoin/chain/chain.ts';
@@ -37,8 +37,8 @@ function someTransaction() {
 }
 
 describe('amounts', () => {
-  it('are exact after a round trip through JSON', () => {
-    fc.assert(
+  it('are exact after a round trip through JSON', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2_100_000_000_000_000n }), (amountSat) => {
         expect(btcToSat(JSON.parse(JSON.stringify(satToBtc(amountSat))) as number)).toBe(amountSat);
       }),

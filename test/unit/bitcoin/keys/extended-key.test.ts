@@ -1,14 +1,14 @@
 import { HARDENED_OFFSET, HDKey } from '@scure/bip32';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ExtendedKey } from '../../../../src/bitcoin/keys/extended-key.ts';
 
 describe('an extended key', () => {
-  it('has the secret and the fingerprint that @scure/bip32 derives, on any path', () => {
+  it('has the secret and the fingerprint that @scure/bip32 derives, on any path', async () => {
     const seeds = fc.uint8Array({ minLength: 16, maxLength: 64 });
     const indexes = fc.oneof(fc.nat(2 ** 31 - 1), fc.constantFrom(0, 255, 256, 2 ** 31 - 1));
     const paths = fc.array(fc.record({ index: indexes, isHardened: fc.boolean() }), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(seeds, paths, (seed, path) => {
         let [own, theirs] = [ExtendedKey.fromSeed(seed), HDKey.fromMasterSeed(seed)];
         for (const { index, isHardened } of path) {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
 import { readWrittenSeed, writeSeedFile } from '../../../../src/adapters/files/seed-file.ts';
@@ -75,12 +75,12 @@ describe('seed words', () => {
     expect(() => wordsIn(`${WORDS}\n${other}`)).toThrow(/got those of several seeds/);
   });
 
-  it('are found or refused in any text, which no error repeats', () => {
+  it('are found or refused in any text, which no error repeats', async () => {
     const piece = fc.oneof(
       fc.constantFrom(...list),
       fc.constantFrom('\n', ',', ':', '1.', '24', '"', '{', '\u200b', 'é'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 80 }), (pieces) => {
         try {
           expect(wordsIn(pieces.join(' ')).split(' ')).toHaveLength(24);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   enforcement,
@@ -115,8 +115,8 @@ describe('enforcing HTLCs', () => {
       ),
     );
 
-  it('has the same worst case and backs the same HTLCs, however the peers pad afterwards', () => {
-    fc.assert(
+  it('has the same worst case and backs the same HTLCs, however the peers pad afterwards', async () => {
+    await fc.assert(
       fc.property(terms, ({ htlcs, feeratePerKw, walletSat, padding }) => {
         const [before, after] = [1, padding].map((now) => judge(withOutputs(htlcs, now), walletSat, feeratePerKw));
         expect([after!.worstSat, after!.unbackedMsat]).toEqual([before!.worstSat, before!.unbackedMsat]);
@@ -125,8 +125,8 @@ describe('enforcing HTLCs', () => {
     );
   });
 
-  it('keeps the unbacked HTLCs within their limit if the wallet has what it is told to keep', () => {
-    fc.assert(
+  it('keeps the unbacked HTLCs within their limit if the wallet has what it is told to keep', async () => {
+    await fc.assert(
       fc.property(terms, ({ htlcs, feeratePerKw, padding }) => {
         const all = withOutputs(htlcs, padding);
         const { neededSat } = judge(all, 0n, feeratePerKw);
@@ -195,7 +195,7 @@ describe('the channels that the wallet must back', () => {
   it.each([
     ['distinct', distinct],
     ['equal', round],
-  ])('stay backed whichever HTLCs resolve, and in any order of HTLCs with %s amounts', (_name, entries) => {
+  ])('stay backed whichever HTLCs resolve, and in any order of HTLCs with %s amounts', async (_name, entries) => {
     const htlcOf = (sat: bigint, indexes: number[], id: number) => {
       const { format, outputs } = channels[indexes[0]!]!;
       return {
@@ -204,7 +204,7 @@ describe('the channels that the wallet must back', () => {
         costFactor: worstCloseSat(format, outputs!.max, 2_500),
       };
     };
-    fc.assert(
+    await fc.assert(
       fc.property(entries, (all) => {
         const before = all.map(({ sat, indexes }, id) => htlcOf(sat, indexes, id));
         // The smallest wallet that covers the HTLCs is the hardest case.

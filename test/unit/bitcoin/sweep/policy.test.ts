@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { claimTransactionWeight, pairedOutputs } from '../../../../machines/onchain/claim-transaction.ts';
 import type { Claim, ClaimWitness } from '../../../../machines/onchain/claim.ts';
@@ -84,8 +84,8 @@ describe('the fee policy', () => {
     expect([first(810, 1_000), first(820, 1_000), first(810)]).toEqual([810, 500, 500]);
   });
 
-  it('never exceeds the budget or the maximum, and never falls while time passes', () => {
-    fc.assert(
+  it('never exceeds the budget or the maximum, and never falls while time passes', async () => {
+    await fc.assert(
       fc.property(
         anyEstimates,
         fc.nat(1_000_000),
@@ -116,8 +116,8 @@ describe('the fee policy', () => {
     expect(at(999, 80_000)).toBe(50_000);
   });
 
-  it('makes a replacement pay the increase that relay policy requires', () => {
-    fc.assert(
+  it('makes a replacement pay the increase that relay policy requires', async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: 100n, max: 1_000_000n }),
         fc.integer({ min: 400, max: 100_000 }),
@@ -269,7 +269,7 @@ describe('grouping', () => {
     expect(isEconomical(claimOf('htlc_timeout', { amountSat: 700n }).claim, 1_000)).toBe(false);
   });
 
-  it('makes groups of bounded size that hold each claim once, in any order of what is given', () => {
+  it('makes groups of bounded size that hold each claim once, in any order of what is given', async () => {
     const anyClaim = fc.record({
       kind: fc.constantFrom(...(Object.keys(WITNESSES) as ClaimWitness['kind'][])),
       lockTime: fc.constantFrom(0, 480, 490),
@@ -277,7 +277,7 @@ describe('grouping', () => {
       isContested: fc.boolean(),
       channelIndex: fc.nat(2),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyClaim, { maxLength: 300 }), (all) => {
         const claims = all.map(({ kind, channelIndex, ...rest }) =>
           claimOf(

@@ -1,6 +1,6 @@
 // @module-tag long
 import { payments, script as scripts, Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { ChainRpcError } from '../../../../src/bitcoin/chain/errors.ts';
@@ -246,8 +246,8 @@ function ledgerOf({ rig, unseen }: Life, own: ReadonlySet<string>): Ledger {
   return ledger;
 }
 
-it('whatever is done, the balance is what chain and mempool say, to the satoshi: property', () => {
-  fc.assert(
+it('whatever is done, the balance is what chain and mempool say, to the satoshi: property', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 45, size: 'max' }), (steps) => {
       const chain = TestChain.funded(50);
       const life = new Life(chain);

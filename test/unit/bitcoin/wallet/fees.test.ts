@@ -1,6 +1,6 @@
 // @module-tag long
 import { payments, script as scripts, Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import type { ForeignInput, FundsRequest } from '../../../../src/bitcoin/sweep/sweep-wallet.ts';
@@ -158,7 +158,7 @@ describe('funds for a transaction of others', () => {
     expect(rig.wallet.balance().confirmedSat).toBe(30_000n - last.feeSat);
   });
 
-  it('suffice exactly, whatever the amounts: property', () => {
+  it('suffice exactly, whatever the amounts: property', async () => {
     const amount = fc.bigInt(300n, 100_000n);
     const walletInputsOf = (amounts: readonly bigint[], txid: string): Utxo[] =>
       amounts.map((amountSat, outputIndex) => ({
@@ -171,7 +171,7 @@ describe('funds for a transaction of others', () => {
         isCoinbase: false,
         reference: undefined,
       }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(amount, { maxLength: 4 }),
         fc.array(amount, { maxLength: 4 }),

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
@@ -43,9 +43,9 @@ const spentBy = (transaction: Transaction): string[] =>
 const sum = (amounts: Iterable<bigint>): bigint => [...amounts].reduce((total, amount) => total + amount, 0n);
 
 describe('a funded transaction', () => {
-  it('pays what was asked, the fee for its weight, and the rest back: property', () => {
+  it('pays what was asked, the fee for its weight, and the rest back: property', async () => {
     const amount = fc.bigInt(300n, 100_000_000n);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(amount, { minLength: 1, maxLength: 12 }),
         fc.array(amount, { minLength: 1, maxLength: 4 }),

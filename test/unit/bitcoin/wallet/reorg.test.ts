@@ -1,6 +1,6 @@
 // @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
@@ -183,9 +183,9 @@ function ownedByBlocks(blocks: readonly Block[]): Map<string, bigint> {
 }
 
 describe('after whatever happened to the chain', () => {
-  it("the wallet's coins are those of the final chain", () => {
+  it("the wallet's coins are those of the final chain", async () => {
     const { taken, expectEnough } = branches({ confirmed: 15, beingSpent: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 40, size: 'max' }), (steps) => {
         const scenario = new Scenario();
         for (const each of steps) scenario.run(each);
@@ -229,8 +229,8 @@ describe('after whatever happened to the chain', () => {
     expectEnough();
   });
 
-  it('the history of the wallet adds up to its balance: property', () => {
-    fc.assert(
+  it('the history of the wallet adds up to its balance: property', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const scenario = new Scenario();
         for (const each of steps) {
@@ -253,8 +253,8 @@ describe('after whatever happened to the chain', () => {
     );
   });
 
-  it('no two transactions of the wallet that wait spend the same coin: property', () => {
-    fc.assert(
+  it('no two transactions of the wallet that wait spend the same coin: property', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const scenario = new Scenario();
         for (const each of steps) {

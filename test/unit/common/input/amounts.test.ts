@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
 import { formatMsat } from '../../../../src/common/amounts.ts';
@@ -72,17 +72,17 @@ describe('an amount', () => {
     expect(() => readAmountMsat(text, field)).toThrow(message);
   });
 
-  it('reads back as it was written, to the msat', () => {
-    fc.assert(
+  it('reads back as it was written, to the msat', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2_100_000_000_000_000_000n }), (amountMsat) => {
         expect(readAmountMsat(formatMsat(amountMsat), sat)).toBe(amountMsat);
       }),
     );
   });
 
-  it('is read digit by digit, or refused', () => {
+  it('is read digit by digit, or refused', async () => {
     const character = fc.constantFrom(..."0123456789., '_msatbcMSATBC-");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: character, maxLength: 24 }), fc.constantFrom(sat, msat, onChain), (text, field) => {
         let amountMsat: bigint;
         try {

@@ -1,5 +1,5 @@
 /** Invoices and addresses as people copy them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
@@ -52,7 +52,7 @@ describe('an invoice', () => {
     expect(bolt11.safeParse(text).error?.issues[0]?.message).toMatch(name);
   });
 
-  it('is never changed to another, whatever is around or in it', () => {
+  it('is never changed to another, whatever is around or in it', async () => {
     const noise = fc.constantFrom(
       ' ',
       '\n',
@@ -67,7 +67,7 @@ describe('an invoice', () => {
       '1',
       OTHER.slice(0, 60),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(noise, { maxLength: 8 }),
         fc.nat(INVOICE.length),

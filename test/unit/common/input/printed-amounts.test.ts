@@ -1,6 +1,6 @@
 /** Whatever Runnel prints as an amount or a price looks like no other number, and is read back as the same. */
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -62,7 +62,7 @@ describe('an amount', () => {
     expect(formatMsat(amountMsat)).toBe(text.replaceAll('_', '\u202f'));
   });
 
-  it.each(printers)('in %s is read as the same everywhere', (_, print, meant = (same) => same) => {
+  it.each(printers)('in %s is read as the same everywhere', async (_, print, meant = (same) => same) => {
     const property = fc.property(amounts, (amountMsat) => {
       const [text, meantMsat] = [print(amountMsat), meant(amountMsat)];
       fc.pre(meantMsat > 0n);
@@ -85,17 +85,20 @@ describe('an amount', () => {
       ];
       expect(onChain.map(String)).toEqual(onChain.map(() => String(meantMsat / 1_000n)));
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
-  it.each(['msat', 'maxMsat', 'msatPerSecond', 'msatPerByte'])('as the price %s of a route is the same', (kind) => {
-    const property = fc.property(amounts, (amountMsat) => {
-      const price = { [kind]: amountMsat } as unknown as Price;
-      expect(priceText(price)).not.toMatch(THOUSANDS);
-      expect([readPrice(priceText(price)), readPrice(priceText(price, { isForJson: true }))]).toEqual([price, price]);
-    });
-    fc.assert(property);
-  });
+  it.each(['msat', 'maxMsat', 'msatPerSecond', 'msatPerByte'])(
+    'as the price %s of a route is the same',
+    async (kind) => {
+      const property = fc.property(amounts, (amountMsat) => {
+        const price = { [kind]: amountMsat } as unknown as Price;
+        expect(priceText(price)).not.toMatch(THOUSANDS);
+        expect([readPrice(priceText(price)), readPrice(priceText(price, { isForJson: true }))]).toEqual([price, price]);
+      });
+      await fc.assert(property);
+    },
+  );
 });
 
 describe('in each currency', () => {
@@ -103,7 +106,7 @@ describe('in each currency', () => {
   /** A currency such as KWD always has three decimals, and never more. */
   const misleadingIn = (currency: string) => (decimalsOf(currency) === 3 ? /[.,][0-9]{4}/ : THOUSANDS);
 
-  it('a price is read as the same, also as a buyer sees it in any country', () => {
+  it('a price is read as the same, also as a buyer sees it in any country', async () => {
     for (const currency of CURRENCY_CODES) {
       const property = fc.property(numbers(12), fc.constantFrom(...LOCALES), (minorUnits, locale) => {
         const price = priceOfMinorUnits(minorUnits, currency)!;
@@ -112,7 +115,7 @@ describe('in each currency', () => {
           expect([namesCurrency(text), readFiatPrice(text)]).toEqual([true, price]);
         }
       });
-      fc.assert(property, {
+      await fc.assert(property, {
         numRuns: 12,
         examples: [
           [1_425n, 'en-US'],
@@ -122,7 +125,7 @@ describe('in each currency', () => {
     }
   });
 
-  it('a rate and a fraction of a cent are read as the same', () => {
+  it('a rate and a fraction of a cent are read as the same', async () => {
     for (const currency of CURRENCY_CODES) {
       const property = fc.property(numbers(18), (value) => {
         const price = { amount: decimalText(value, currency), currency };
@@ -130,29 +133,29 @@ describe('in each currency', () => {
         if (decimalsOf(currency) !== 3) expect(`${rate}, ${route}`).not.toMatch(THOUSANDS);
         expect([readRate(rate), tariffOf(readPrice(route)).price]).toEqual([price, price]);
       });
-      fc.assert(property, { numRuns: 15, examples: [[scaled('1.425')], [scaled('12.5')]] });
+      await fc.assert(property, { numRuns: 15, examples: [[scaled('1.425')], [scaled('12.5')]] });
     }
   });
 });
 
 describe('other figures are read as they are printed:', () => {
-  it('a feerate', () => {
+  it('a feerate', async () => {
     const property = fc.property(fc.integer({ min: 253, max: MAX_FEERATE_PER_KW }), (feeratePerKw) => {
       expect(perVbyte(parseFeerate(perVbyte(feeratePerKw)) ?? 0)).toBe(perVbyte(feeratePerKw));
       expect(parseFeerate(minPerVbyte(feeratePerKw))).toBeGreaterThanOrEqual(feeratePerKw);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('a proportional fee', () => {
+  it('a proportional fee', async () => {
     const property = fc.property(fc.nat(1_000_000), (ppm) => {
       const texts = [`${ppm} ppm`, `${grouped(String(ppm))} ppm`, `${ppm / 10_000} %`];
       expect(texts.map(readPpm)).toEqual([ppm, ppm, ppm]);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('a short channel id, also with colons', () => {
+  it('a short channel id, also with colons', async () => {
     const property = fc.property(fc.bigInt(0n, 2n ** 64n - 1n).map(formatScid), (id) => {
       for (const text of [id, id.replaceAll('x', ':')])
         expect([shortChannelId.parse(text), parseChannelRef(text)]).toEqual([
@@ -160,7 +163,7 @@ describe('other figures are read as they are printed:', () => {
           { kind: 'shortChannelId', shortChannelId: id },
         ]);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it("the node's own Lightning address", () => {

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import '../../../harness/property-seed.ts';
 import { readTextFile } from '../../../../src/adapters/files/read-file.ts';
@@ -12,8 +12,8 @@ import { InputError } from '../../../../src/common/input/errors.ts';
 import { saved } from '../../../harness/input/saved.ts';
 
 describe('text of a file', () => {
-  it('is the same in each encoding that names itself', () => {
-    fc.assert(
+  it('is the same in each encoding that names itself', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         fc.pre(!text.includes('\0'));
         for (const bytes of Object.values(saved(text))) expect(decodeText(bytes, 'it')).toBe(text);
@@ -29,8 +29,8 @@ describe('text of a file', () => {
     expect(() => decodeText(bytes, 'it')).toThrow(message);
   });
 
-  it('is decoded or refused, whatever the bytes are', () => {
-    fc.assert(
+  it('is decoded or refused, whatever the bytes are', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           expect(decodeText(bytes, 'it')).not.toMatch(/\0/);
@@ -66,8 +66,8 @@ describe('a pasted word', () => {
     (text) => expect(pastedId(text)).toBe('02ab'),
   );
 
-  it('keeps its letters and all that is inside', () => {
-    fc.assert(
+  it('keeps its letters and all that is inside', async () => {
+    await fc.assert(
       fc.property(fc.stringMatching(/^[!-~]{1,40}$/), (word) => {
         const kept = word.replace(/^["'`]+|["'`]+$/g, '');
         expect(pastedWord(` ${word}\u200b\n`)).toBe(kept);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planPayments } from '../../../../src/devnet/cluster/payment-plan.ts';
 import {
@@ -39,8 +39,8 @@ describe('the plan of payments', () => {
     expect(planOf('mesh', 5, 0).plan).toEqual([]);
   });
 
-  it('pays back the way that it paid, so that no channel runs dry', () => {
-    fc.assert(
+  it('pays back the way that it paid, so that no channel runs dry', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...topologies),
         fc.integer({ min: 2, max: 12 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   SHORTCUT_SAT,
@@ -16,9 +16,9 @@ const random = (seed = 'test'): Seeded => new HashSeeded(seed);
 const pairs = (edges: readonly Edge[]): string[] => edges.map(pairKey);
 
 describe('the topologies', () => {
-  it('connect all nodes, with at most one channel for a pair, whatever the size and the seed', () => {
+  it('connect all nodes, with at most one channel for a pair, whatever the size and the seed', async () => {
     const sizes = fc.integer({ min: 2, max: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...topologies), sizes, fc.string(), (topology, count, seed) => {
         const edges = channelsOf(topology, count, random(seed));
         expect(distancesFrom(0, edges, 0n).size).toBe(count);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChainRpcError } from '../../../../src/bitcoin/chain/errors.ts';
 import { blockSubsidySat } from '../../../../src/devnet/regtest/consensus/params.ts';
@@ -89,8 +89,8 @@ class Run {
 }
 
 describe('whatever happens to a chain', () => {
-  it('its coins are worth what its blocks made, its mempool fits the next block, and its log says it all', () => {
-    fc.assert(
+  it('its coins are worth what its blocks made, its mempool fits the next block, and its log says it all', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), (steps) => {
         const run = new Run();
         for (const next of steps) run.take(next);

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../../src/common/runtime/clock.ts';
 import { createMemoryHub } from '../../../../src/devnet/testing/network/memory-network.ts';
@@ -391,7 +391,7 @@ describe('a run in memory', () => {
   });
 
   it('is the same for the same seed, and another for another', async () => {
-    const script = fc.sample(steps, { numRuns: 20, seed: 42 }).flat();
+    const script = (await fc.sample(steps, { numRuns: 20, seed: 42 })).flat();
     const first = await play(7, script);
     expect(first.length).toBeGreaterThan(100);
     expect(await play(7, script)).toEqual(first);

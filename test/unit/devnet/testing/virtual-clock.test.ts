@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 
@@ -53,9 +53,9 @@ describe('VirtualClock', () => {
     expect(() => clock.advance(Number.NaN)).toThrow(RangeError);
   });
 
-  it('agrees with a sorted list on any mix of timers and cancellations', () => {
+  it('agrees with a sorted list on any mix of timers and cancellations', async () => {
     const delays = fc.array(fc.record({ delay: fc.nat(50), cancelled: fc.boolean() }), { maxLength: 400 });
-    fc.assert(
+    await fc.assert(
       fc.property(delays, (timers) => {
         const clock = new VirtualClock();
         const ran: number[] = [];

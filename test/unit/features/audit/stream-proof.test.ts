@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { derivePublicKey } from '../../../../machines/commitment/keys.ts';
 import type { StreamTerms } from '../../../../machines/stream/terms.ts';
@@ -32,9 +32,9 @@ describe('the proof of a stream channel', () => {
     for (const text of ['', '{}', 'null', '{"format":"runnel-audit"}']) expect(verifyStreamProof(text)).toBeUndefined();
   });
 
-  it('is refused after any change of a digit', () => {
+  it('is refused after any change of a digit', async () => {
     const digits = [...proof.matchAll(/(?<=": "?[\da-f:]*)[\da-f](?=[\da-f:]*"?,?\n)/g)].map(({ index }) => index);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...digits), fc.integer({ min: 1, max: 9 }), (at, step) => {
         const changed = ((Number.parseInt(proof[at] ?? '0', 16) + step) % 10).toString();
         fc.pre(changed !== proof[at]);

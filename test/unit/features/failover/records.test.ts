@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CopyFile } from '../../../../src/adapters/sqlite/copy-file.ts';
 import { imageOf } from '../../../../src/adapters/sqlite/database-image.ts';
@@ -41,7 +41,7 @@ const SCHEMA = `
   CREATE TRIGGER counted BEFORE INSERT ON a BEGIN INSERT INTO plain VALUES (new.text); END;`;
 
 describe('a record', () => {
-  it('keeps every kind of parameter', () => {
+  it('keeps every kind of parameter', async () => {
     const value = fc.oneof(
       fc.constant(null),
       fc.boolean(),
@@ -51,7 +51,7 @@ describe('a record', () => {
       fc.uint8Array(),
     );
     const statement = fc.record({ sql: fc.string(), parameters: fc.array(value), outcome: fc.nat() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(statement), (all) => void expect(decodeStatements(encodeStatements(all))).toEqual(all)),
     );
   });

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { perCommitmentSecret, secretStoreOf } from '../../../../machines/commitment/secrets.ts';
@@ -55,9 +55,9 @@ const reasonIn = ([answer]: readonly OwnMessage[]): string =>
   answer?.type === 'refused' ? toString(answer.reason) : '';
 
 describe('the revocations that a tower keeps', () => {
-  it('give every revoked secret and no other, however the updates are cut, repeated or late', () => {
+  it('give every revoked secret and no other, however the updates are cut, repeated or late', async () => {
     const steps = fc.array(fc.integer({ min: 1, max: 100_000 }), { minLength: 1, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat(), (sizes, draw) => {
         let kept: Revocations = { count: 0, secrets: new Uint8Array() };
         const counts = [0];

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
@@ -126,9 +126,9 @@ describe('a channel backup', () => {
     expect(codeOf(text.padEnd(MAX_BACKUP_BYTES + 1, 'A'))).toBe('backup_damaged');
   });
 
-  it('is not read from arbitrary bytes', () => {
-    fc.assert(fc.property(fc.string({ maxLength: 200 }), (other) => codeOf(other) === 'backup_damaged'));
-    fc.assert(
+  it('is not read from arbitrary bytes', async () => {
+    await fc.assert(fc.property(fc.string({ maxLength: 200 }), (other) => codeOf(other) === 'backup_damaged'));
+    await fc.assert(
       fc.property(fc.base64String({ maxLength: 300 }), (base64) => {
         const header = text.slice(0, text.lastIndexOf(' '));
         return codeOf(`${header} ${base64}`) === 'backup_damaged';

@@ -3,7 +3,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
-import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { Funding, zeroConfFundingTxids } from '../../../../src/lightning/chain/funding.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import {
@@ -225,7 +224,7 @@ describe('a closing transaction', () => {
 
   it('is not displaced by an earlier one whose answer comes late', async () => {
     const { funding, chain, block } = fundingOf();
-    const slow = withResolvers<void>();
+    const slow = Promise.withResolvers<void>();
     chain.broadcast.mockReturnValueOnce(slow.promise);
     for (const each of [replacement, close]) funding.broadcastChannelTx(each);
     await drained();

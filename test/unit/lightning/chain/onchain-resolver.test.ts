@@ -4,7 +4,6 @@ import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import type { SweepRequest } from '../../../../src/bitcoin/sweep/sweep.ts';
-import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { OnchainResolver } from '../../../../src/lightning/chain/onchain-resolver.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
@@ -127,7 +126,7 @@ describe('the claims of closed channels', () => {
 
   it('do not follow a slow answer of the mempool after a newer one', async () => {
     const { look, chain, requests } = endingsOf([waiting()]);
-    const slow = withResolvers<Transaction[]>();
+    const slow = Promise.withResolvers<Transaction[]>();
     chain.mempoolSpends.mockReturnValueOnce(slow.promise);
     for (const _ of [1, 2]) await look();
     slow.resolve([]);

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
@@ -26,8 +26,8 @@ const unpack = (entry: Uint8Array, last: Uint8Array = new Uint8Array()) =>
   unpackEntries({ entry, hash: last, wire: null });
 
 describe('a row of the journal', () => {
-  it("gives back the texts that were hashed, whatever a peer's words are", () => {
-    fc.assert(
+  it("gives back the texts that were hashed, whatever a peer's words are", async () => {
+    await fc.assert(
       fc.property(entries, (written) => {
         const read = unpack(packEntries(written), written.at(-1)!.hash).map(({ entry, hash }) => ({
           text: encodeJson(entry),
@@ -38,8 +38,8 @@ describe('a row of the journal', () => {
     );
   });
 
-  it('is refused if it is cut off or too long', () => {
-    fc.assert(
+  it('is refused if it is cut off or too long', async () => {
+    await fc.assert(
       fc.property(entries, fc.nat(), (written, at) => {
         const packed = packEntries(written);
         expect(() => unpack(packed.subarray(0, at % packed.length))).toThrow();
@@ -95,7 +95,7 @@ it('keeps the HTLCs that an earlier version had in flight', () => {
   database.close();
 });
 
-it('moves and ends only the HTLCs that changed, in any order and with gaps between their ids', () => {
+it('moves and ends only the HTLCs that changed, in any order and with gaps between their ids', async () => {
   const channel = { channelIndex: 0, remoteCommitmentNumber: 0 } as ChannelData;
   const rows = Array.from({ length: 12 }, (_, id): HtlcRow => {
     const [paymentHash, onionRoutingPacket] = [Uint8Array.of(1), Uint8Array.of(2)];
@@ -103,7 +103,7 @@ it('moves and ends only the HTLCs that changed, in any order and with gaps betwe
     return { details: { direction: 'offered', ...details }, state: 'SENT_ADD_COMMIT', removal: undefined };
   });
   const outcomes = fc.array(fc.boolean(), { minLength: rows.length, maxLength: rows.length });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(rows), outcomes, (changed, isEnded) => {
       const database = openDatabase({ path: ':memory:' });
       const { htlcs } = new ChannelStore(database);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fitsAnyShare, shortage, type BackingTerms, type Candidate } from '../../../../src/lightning/fees/backing.ts';
 import type { PeerStake } from '../../../../src/lightning/fees/htlcs-at-stake.ts';
@@ -77,10 +77,10 @@ describe('the fast check', () => {
     expect(fitsAnyShare(termsOf(walletSat), [htlc(sat, 1)], hasForward)).toBe(fits);
   });
 
-  it('passes nothing that the full rule refuses', () => {
+  it('passes nothing that the full rule refuses', async () => {
     const htlcs = fc.tuple(fc.bigInt(354n, 300_000n), fc.uniqueArray(fc.nat(3), { minLength: 1, maxLength: 2 }));
     const purposes = fc.constantFrom('forward', 'invoice', 'spontaneous');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(htlcs, { minLength: 1, maxLength: 5 }),
         fc.bigInt(0n, 150_000n),

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { scidFromParts, scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import { KnownChannels } from '../../../../src/lightning/gossip/known-channels.ts';
@@ -10,14 +10,14 @@ import { connect } from '../../../harness/graph/graph.ts';
 const TXIDS = ['00', 'ff'].flatMap((first) => ['00000001', '80000041'].map((last) => first.repeat(28) + last));
 
 describe('channels by their funding output', () => {
-  it('are, after any history, what a plain map would find, and the one that stands before the one that is gone', () => {
+  it('are, after any history, what a plain map would find, and the one that stands before the one that is gone', async () => {
     const step = fc.record({
       kind: fc.constantFrom('add', 'add', 'delete', 'spend', 'restart'),
       blockHeight: fc.integer({ min: 100, max: 110 }),
       outputIndex: fc.nat(1),
       fundingTxid: fc.constantFrom(...TXIDS),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 200, size: 'max' }), (steps) => {
         let graph = new ChannelGraph();
         let known = new KnownChannels(graph);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isDisabled } from '../../../../protocols/gossip/channel-update.ts';
 import { decodeInboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
@@ -62,7 +62,7 @@ describe('our updates of a channel', () => {
     maxLength: 200,
   });
 
-  it("never exceed lnd's rate, and end with the latest policy", () => {
+  it("never exceed lnd's rate, and end with the latest policy", async () => {
     const property = fc.property(moves, (steps) => {
       const { clock, start, sent, taken, last } = setUp(LND);
       let [announcer, channel] = [start(), CHANNEL];
@@ -86,7 +86,7 @@ describe('our updates of a channel', () => {
       expect(decodeInboundFee(update.extension)).toEqual(channel.inboundFee);
       expect(isDisabled(update)).toBe(!channel.online || channel.isSwitchedOff === true);
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
   it('are paced for the peer of a private channel too, whose reconnections cost nothing', () => {

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeGossip, encodeGossip, signedHash } from '../../../../protocols/gossip/gossip-message.ts';
 import { encodeFeatureBits } from '../../../../protocols/wire/features.ts';

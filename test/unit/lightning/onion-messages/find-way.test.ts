@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { findWay } from '../../../../src/lightning/onion-messages/find-way.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
@@ -17,8 +17,8 @@ const channels = fc
       .map(([a, b, die]) => ({ nodeId1: idOf(Math.min(a, b)), nodeId2: idOf(Math.max(a, b)), usable: die > 0 })),
   );
 
-it('finds the shortest of all ways, or the shortest detour, in any small graph', () => {
-  fc.assert(
+it('finds the shortest of all ways, or the shortest detour, in any small graph', async () => {
+  await fc.assert(
     fc.property(channels, someNodes, someNodes, fc.boolean(), fc.nat(), (edges, peers, lacking, hide, chance) => {
       const graph = new ChannelGraph();
       edges.forEach((edge, index) => graph.addChannel({ shortChannelId: BigInt(index), capacityMsat: 1n, ...edge }));

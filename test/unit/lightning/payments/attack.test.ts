@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';

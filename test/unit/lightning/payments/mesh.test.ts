@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString } from 'uint8arrays';
 import { describe, expect, it } from 'vitest';
 import { MPP_TIMEOUT_MS } from '../../../../machines/invoice/rules.ts';
@@ -126,7 +126,7 @@ describe('payments in any order, over nodes that stop at any time', () => {
     return [...amounts.values()].reduce((sum, amountMsat) => sum + amountMsat, 0n);
   }
 
-  it('settle once, on both sides alike, and every book agrees with the channels to the msat', () => {
+  it('settle once, on both sides alike, and every book agrees with the channels to the msat', async () => {
     const numRuns = askedCases ?? 20;
     let paidTotal = 0;
     let failedTotal = 0;
@@ -136,7 +136,7 @@ describe('payments in any order, over nodes that stop at any time', () => {
       maxLength: 400,
       size: 'max',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (sequence) => {
         const net = mesh();
         const before = new Map(net.nodes.map((node) => [node.name, node.localMsat]));

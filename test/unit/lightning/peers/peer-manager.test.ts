@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString } from 'uint8arrays';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ALL_CHANNELS } from '../../../../protocols/wire/bolt1.ts';
@@ -201,7 +201,7 @@ describe('bytes that are no message', () => {
     expect(manager.isUp(alice)).toBe(true);
   });
 
-  it('lives through whatever a peer sends, before init and after it', () => {
+  it('lives through whatever a peer sends, before init and after it', async () => {
     const known = fc.constantFrom(...Object.values(MESSAGE_TYPE_NUMBERS));
     const typed = fc
       .tuple(known, fc.uint8Array({ maxLength: 400 }))
@@ -212,7 +212,7 @@ describe('bytes that are no message', () => {
       return bytes.subarray(0, Math.max(0, bytes.length - cut));
     });
     const bytes = fc.oneof(fc.uint8Array({ maxLength: 300 }), typed, damaged, anyMessage.map(encodeMessage));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.boolean(), fc.array(bytes, { maxLength: 8 }), (isUp, sequence) => {
         const { manager, network, link, meet, sent } = setUp();
         if (isUp) meet(alice);

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ALL_CHANNELS } from '../../../../protocols/wire/bolt1.ts';
@@ -30,9 +30,9 @@ const id = (n: number): Uint8Array => new Uint8Array(32).fill(n);
 describe('a message for a channel that is not known', () => {
   const names = Object.keys(messageTables) as Message['type'][];
 
-  it.each(names)('%s', (name) => {
+  it.each(names)('%s', async (name) => {
     const bench = benchWith('mallory');
-    const [example] = fc.sample(arbitraries[name] as fc.Arbitrary<Message>, { numRuns: 1, seed: 1 });
+    const [example] = await fc.sample(arbitraries[name] as fc.Arbitrary<Message>, { numRuns: 1, seed: 1 });
     const answers = bench.receive('mallory', example!);
     const { channelId, temporaryChannelId } = example as { channelId?: Uint8Array; temporaryChannelId?: Uint8Array };
     const known = channelId ?? temporaryChannelId;
@@ -177,8 +177,8 @@ describe('open_channel', () => {
     expect(bench.clock.pending).toBe(0);
   });
 
-  it('with arbitrary values is accepted or refused, and never throws', () => {
-    fc.assert(
+  it('with arbitrary values is accepted or refused, and never throws', async () => {
+    await fc.assert(
       fc.property(arbitraries.open_channel, fc.boolean(), (message, isPlausible) => {
         const bench = benchWith('mallory');
         const { chainHash, channelType, fundingPubkey: key } = openOf(bench, 'mallory');
@@ -255,8 +255,8 @@ describe('whatever a peer says, in whatever order', () => {
     for (const message of alice.outbox.splice(0)) bench.receive('alice', message);
   }
 
-  it('no turn is discarded, other peers notice nothing, and what is on disk can be started from', () => {
-    fc.assert(
+  it('no turn is discarded, other peers notice nothing, and what is on disk can be started from', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...stages),
         fc.array(fc.tuple(anyMessage, whose, fc.boolean()), { minLength: 1, maxLength: 12 }),

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clampMsat, forwardingFeeMsat, MAX_AMOUNT_MSAT } from '../../../../src/lightning/routing/msat.ts';
 
 describe('amounts in the router', () => {
   const u32 = fc.nat(2 ** 32 - 1);
 
-  it('computes fees exactly as BOLT 7 has them, or above every limit', () => {
-    fc.assert(
+  it('computes fees exactly as BOLT 7 has them, or above every limit', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), u32, u32, (amount, base, ppm) => {
         const exact = BigInt(base) + (BigInt(amount) * BigInt(ppm)) / 1_000_000n;
         const fee = forwardingFeeMsat(amount, base, ppm);

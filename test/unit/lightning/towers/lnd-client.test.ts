@@ -5,7 +5,6 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { TOWER_FEATURES } from '../../../../protocols/watchtower/lnd-messages.ts';
 import { encodeOwnMessage } from '../../../../protocols/watchtower/own-messages.ts';
-import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { LndTowerClient } from '../../../../src/lightning/towers/lnd/lnd-client.ts';
 import { RevokedStates } from '../../../../src/lightning/towers/lnd/revoked-states.ts';
@@ -176,7 +175,7 @@ describe('the sessions', () => {
 
   it('close a connection that comes after its timeout, and ignore its end', async () => {
     const { start, client, pass, connections, tower } = setUp();
-    const late = withResolvers();
+    const late = Promise.withResolvers();
     client.dialling = late.promise;
     const link = start();
     await pass(10_000);

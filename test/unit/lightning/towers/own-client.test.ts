@@ -3,7 +3,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { madeUpCommitment } from '../../../../machines/tower/drill.ts';
 import { encodeLndMessage } from '../../../../protocols/watchtower/lnd-messages.ts';
 import { standingMessages } from '../../../../protocols/watchtower/own-messages.ts';
-import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { checkDelayMs } from '../../../../src/lightning/towers/check-times.ts';
 import { drillCommitment, drillFailure } from '../../../../src/lightning/towers/own/drill.ts';
 import { addStandings } from '../../../../src/lightning/towers/own/handshake.ts';
@@ -243,7 +242,7 @@ describe("the link to the owner's tower", () => {
   });
 
   it('closes a connection that comes too late, and ignores its events', async () => {
-    const late = withResolvers();
+    const late = Promise.withResolvers();
     const { link, client, connections, pass } = linked((parts) => (parts.client.dialling = late.promise));
     await pass(10_000);
     client.dialling = undefined;

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { restoreChannel, snapshotOf, type ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
@@ -187,7 +187,7 @@ function mangled({ bytes }: Moment, how: Change): Message | undefined {
 }
 
 describe('genuine messages that a hostile peer has changed', () => {
-  it(`never break a machine (${MESSAGES} of them)`, () => {
+  it(`never break a machine (${MESSAGES} of them)`, async () => {
     const outcomes = new Set<string>();
     const attack = (at: number, how: Change, goOn: boolean): void => {
       const moment = moments[at % moments.length]!;
@@ -211,7 +211,7 @@ describe('genuine messages that a hostile peer has changed', () => {
       const isFunded = [pair.alice, pair.bob].every((party) => !/^(opening|abandoned)/.test(party.state('lifecycle')));
       if (goOn && isFunded && (kind === 'warning' || kind === 'ignored')) recover(pair);
     };
-    fc.assert(fc.property(fc.nat(1_000), change, fc.boolean(), attack), { numRuns: MESSAGES, seed: SEED });
+    await fc.assert(fc.property(fc.nat(1_000), change, fc.boolean(), attack), { numRuns: MESSAGES, seed: SEED });
     expect([...outcomes].sort()).toEqual(['abandoned', 'error', 'taken', 'warning']);
   });
 });

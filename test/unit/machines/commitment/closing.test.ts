@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compare } from 'uint8arrays/compare';
 import { describe, expect, it } from 'vitest';
 import {
@@ -58,8 +58,8 @@ const amountsOf = (built: BuiltClosing) =>
 const sign = (built: BuiltClosing, party: Party) => secp256k1.sign(closingSighash(built), party.fundingSecret);
 
 describe('the closing transaction', () => {
-  it('is the same for both nodes, keeps the value and charges the opener', () => {
-    fc.assert(
+  it('is the same for both nodes, keeps the value and charges the opener', async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: 0n, max: FUNDING_SATOSHIS * 1000n }),
         fc.bigInt({ min: 0n, max: 2000n }),

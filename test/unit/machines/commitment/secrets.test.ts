@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   MAX_COMMITMENT_NUMBER,
@@ -52,8 +52,8 @@ describe('the store of secrets', () => {
     expect(JSON.parse(JSON.stringify(store))).toHaveLength(store.length);
   });
 
-  it('finds a forged secret as soon as one arrives that must derive it', () => {
-    fc.assert(
+  it('finds a forged secret as soon as one arrives that must derive it', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 40 }), fc.nat(31), (forged, byte) => {
         const secretOf = (number: number) => {
           const secret = Uint8Array.from(perCommitmentSecret(seed, number));
@@ -122,12 +122,12 @@ describe('the obscured commitment number', () => {
     return transaction;
   }
 
-  it('is read back from the transaction that carries it', () => {
+  it('is read back from the transaction that carries it', async () => {
     const anyNumber = fc.oneof(
       fc.maxSafeNat().map((value) => value % (MAX_COMMITMENT_NUMBER + 1)),
       fc.constantFrom(0, 1, 2 ** 24 - 1, 2 ** 24, 2 ** 32, MAX_COMMITMENT_NUMBER),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyNumber, (commitmentNumber) => {
         const { locktime, sequence } = obscureCommitmentNumber(basepoints, commitmentNumber);
         expect(locktime >>> 24).toBe(0x20);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { CommitmentError } from '../../../../machines/commitment/errors.ts';
@@ -45,8 +45,8 @@ const built = build(spec);
 const { signature, htlcSignatures } = signedByBob(built);
 
 describe('verifyCommitmentSignatures', () => {
-  it('accepts what the other node signs for any commitment', () => {
-    fc.assert(
+  it('accepts what the other node signs for any commitment', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...FORMATS), anySpec, (format, anyState) => {
         const commitment = build(anyState, { format });
         const sent = signedByBob(commitment);

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compare } from 'uint8arrays/compare';
 import { describe, expect, it } from 'vitest';
 import { commitmentFundingScript } from '../../../../machines/commitment/commitment-transaction.ts';
@@ -39,8 +39,8 @@ const errorWith = (code: string) => expect.objectContaining({ code });
 const sum = (amounts: readonly bigint[]) => amounts.reduce((total, amount) => total + amount, 0n);
 
 describe('the value in a commitment transaction', () => {
-  it('is the funding amount: outputs and fee, where the fee is what BOLT 3 sends to it', () => {
-    fc.assert(
+  it('is the funding amount: outputs and fee, where the fee is what BOLT 3 sends to it', async () => {
+    await fc.assert(
       fc.property(anyFormat, anyDustLimit, anySpec, (format, dustLimitSatoshis, spec) => {
         const built = build(spec, { format, dustLimitSatoshis });
         const amounts = built.transaction.outs.map(({ value }) => value);
@@ -152,7 +152,7 @@ describe('trimming', () => {
 });
 
 describe('output order', () => {
-  it('does not depend on the order of the HTLCs, and is that of BOLT 3', () => {
+  it('does not depend on the order of the HTLCs, and is that of BOLT 3', async () => {
     const { taken, expectEnough } = branches({ byExpiry: 20 });
     // Offered HTLCs with one amount and one hash have the same script, so only their expiry orders them.
     const withTwins = anySpec.map((spec) => {
@@ -167,30 +167,35 @@ describe('output order', () => {
       );
       return specOf([...spec.htlcs, ...twins], spec.feeratePerKw);
     });
-    fc.assert(
-      fc.property(anyFormat, fc.oneof(anySpec, withTwins), fc.infiniteStream(fc.nat()), (format, spec, random) => {
-        const built = build(spec, { format });
-        const keyed = spec.htlcs.map((one) => [random.next().value, one] as const);
-        const shuffled = keyed.sort(([a], [b]) => a - b).map(([, one]) => one);
-        const again = build({ ...spec, htlcs: shuffled }, { format });
-        expect(again.transaction.toHex()).toBe(built.transaction.toHex());
-        expect(again.htlcs.map((output) => output.htlc.id)).toEqual(built.htlcs.map((output) => output.htlc.id));
+    await fc.assert(
+      fc.property(
+        anyFormat,
+        fc.oneof(anySpec, withTwins),
+        fc.iterator(fc.nat(), { minLength: Infinity }),
+        (format, spec, random) => {
+          const built = build(spec, { format });
+          const keyed = spec.htlcs.map((one) => [random.next().value!, one] as const);
+          const shuffled = keyed.sort(([a], [b]) => a - b).map(([, one]) => one);
+          const again = build({ ...spec, htlcs: shuffled }, { format });
+          expect(again.transaction.toHex()).toBe(built.transaction.toHex());
+          expect(again.htlcs.map((output) => output.htlc.id)).toEqual(built.htlcs.map((output) => output.htlc.id));
 
-        for (const [index, output] of built.outputs.entries()) {
-          expect(output.index).toBe(index);
-          expect(output.scriptPubkey).toEqual(built.transaction.outs[index]!.script);
-          expect(output.amountSat).toBe(built.transaction.outs[index]!.value);
-          const next = built.outputs[index + 1];
-          if (next === undefined) continue;
-          expect(output.amountSat <= next.amountSat).toBe(true);
-          if (output.amountSat < next.amountSat) continue;
-          const byScript = compare(output.scriptPubkey, next.scriptPubkey);
-          expect(byScript).toBeLessThanOrEqual(0);
-          if (byScript < 0 || output.kind !== 'htlc' || next.kind !== 'htlc') continue;
-          expect(output.htlc.cltvExpiry).toBeLessThanOrEqual(next.htlc.cltvExpiry);
-          taken('byExpiry', output.htlc.cltvExpiry !== next.htlc.cltvExpiry);
-        }
-      }),
+          for (const [index, output] of built.outputs.entries()) {
+            expect(output.index).toBe(index);
+            expect(output.scriptPubkey).toEqual(built.transaction.outs[index]!.script);
+            expect(output.amountSat).toBe(built.transaction.outs[index]!.value);
+            const next = built.outputs[index + 1];
+            if (next === undefined) continue;
+            expect(output.amountSat <= next.amountSat).toBe(true);
+            if (output.amountSat < next.amountSat) continue;
+            const byScript = compare(output.scriptPubkey, next.scriptPubkey);
+            expect(byScript).toBeLessThanOrEqual(0);
+            if (byScript < 0 || output.kind !== 'htlc' || next.kind !== 'htlc') continue;
+            expect(output.htlc.cltvExpiry).toBeLessThanOrEqual(next.htlc.cltvExpiry);
+            taken('byExpiry', output.htlc.cltvExpiry !== next.htlc.cltvExpiry);
+          }
+        },
+      ),
     );
     expectEnough();
   });
@@ -208,8 +213,8 @@ describe('output order', () => {
 });
 
 describe('HTLC transactions', () => {
-  it('spend their output with the locktime, sequence and amount of BOLT 3', () => {
-    fc.assert(
+  it('spend their output with the locktime, sequence and amount of BOLT 3', async () => {
+    await fc.assert(
       fc.property(anyFormat, anySpec, (format, spec) => {
         const built = build(spec, { format });
         const toLocal = toLocalScript(built.keys, 144);
@@ -234,9 +239,9 @@ describe('hashes', () => {
     htlc({ id: BigInt(id), amountMsat: 1_000_000n + BigInt(id), direction: id % 2 === 0 ? 'offered' : 'received' }),
   );
 
-  it('are those of bitcoinjs-lib', () => {
+  it('are those of bitcoinjs-lib', async () => {
     const anySize = fc.oneof({ weight: 20, arbitrary: anySpec }, fc.constant(specOf(full)));
-    fc.assert(
+    await fc.assert(
       fc.property(anyFormat, anySize, (format, spec) => {
         const built = build(spec, { format });
         expect(built.txid).toEqual(built.transaction.getHash());
@@ -282,8 +287,8 @@ describe('hashes', () => {
 });
 
 describe('both commitments of one state', () => {
-  it('mirror each other', () => {
-    fc.assert(
+  it('mirror each other', async () => {
+    await fc.assert(
       fc.property(anyFormat, anySpec, (format, spec) => {
         const ofAlice = build(spec, { format });
         const ofBob = build(mirrored(spec), { format }, { owner: bob });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   authorize,
@@ -42,7 +42,7 @@ describe('a meter', () => {
     expect(authorize(paid(1_000n), 400n)).toEqual(paid(1_000n));
   });
 
-  it('never spends and reserves more than is authorized, whatever happens in whatever order', () => {
+  it('never spends and reserves more than is authorized, whatever happens in whatever order', async () => {
     const amount = fc.bigInt({ min: 0n, max: 5_000n });
     const steps = fc.array(
       fc.oneof(
@@ -53,7 +53,7 @@ describe('a meter', () => {
       ),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (events) => {
         let meter = emptyMeter;
         let charged = 0n;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   firstStep,
@@ -85,12 +85,12 @@ describe('how often a fee changes', () => {
     });
   });
 
-  it('is never more than the rate allows, and in the end where the balance belongs', () => {
+  it('is never more than the rate allows, and in the end where the balance belongs', async () => {
     const moves = fc.array(fc.record({ thousandths: fc.nat({ max: 1_000 }), afterMs: fc.nat({ max: 2 * DAY }) }), {
       minLength: 1,
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(moves, fc.integer({ min: 1, max: 5 }), (sequence, burst) => {
         const allowed = { intervalMs: DAY, burst };
         let nowMs = 1_000;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   createCircuit,
@@ -136,10 +136,10 @@ describe('what is checked before an HTLC is forwarded', () => {
     expect(failure(large)).toEqual({ type: 'temporary_channel_failure', channelUpdate: update });
   });
 
-  it('lets an HTLC pass exactly if it has its fee and its CLTV delta', () => {
+  it('lets an HTLC pass exactly if it has its fee and its CLTV delta', async () => {
     const { taken, expectEnough } = branches({ passes: 40, lacksOnlyFee: 10, lacksOnlyDelta: 10 });
     const margin = fc.constantFrom(-1_000, -1, 0, 1, 500);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: 10n, max: 5_000_000n }),
         fc.record({ feeBaseMsat: fc.nat(5_000), feeProportionalMillionths: fc.nat(1_000_000) }),
@@ -371,13 +371,13 @@ describe('the chart of a forwarding circuit', () => {
     });
   });
 
-  it('settles its incoming HTLC one way only, in whatever order, unless the chain changes its mind', () => {
+  it('settles its incoming HTLC one way only, in whatever order, unless the chain changes its mind', async () => {
     const { taken, expectEnough } = branches({ fulfilled: 40, settled: 15 });
     const anyEvent = fc.oneof(
       fc.constantFrom<CircuitEvent>(...Object.values(events)),
       fc.constantFrom<CircuitEvent>(events.htlcFulfilled, events.htlcFulfilled, events.htlcPaid),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyEvent, { maxLength: 30 }), fc.nat(3), (sequence, start) => {
         const { actor, emitted } = begun();
         if (start > 0) actor.send(events.htlcOffered);
@@ -395,9 +395,9 @@ describe('the chart of a forwarding circuit', () => {
     expectEnough();
   });
 
-  it('leaves nothing live once both its HTLCs have ended, in whatever order, and tells a loss from a failure', () => {
+  it('leaves nothing live once both its HTLCs have ended, in whatever order, and tells a loss from a failure', async () => {
     const outgoingEnds = fc.constantFrom('htlcFulfilled', 'htlcFailed', 'htlcMalformed', 'htlcTimedOut');
-    fc.assert(
+    await fc.assert(
       fc.property(outgoingEnds, fc.boolean(), fc.boolean(), fc.boolean(), (outgoingEnd, isPaidIn, isFirst, repeats) => {
         const { actor, emitted } = begun();
         actor.send(events.htlcOffered);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   admission,
@@ -32,7 +32,7 @@ describe("a peer's share of a channel", () => {
     expect(decide({ count: 1, amountMsat: 3_000n }, { freeMsat: 0n })).toBe('pass');
   });
 
-  it('never refuses a peer without forwards, nor any at 100 percent', () => {
+  it('never refuses a peer without forwards, nor any at 100 percent', async () => {
     const [percent, count] = [fc.integer({ min: 1, max: 100 }), fc.integer({ min: 1, max: 483 })];
     const property = fc.property(percent, percent, count, count, (slotsPercent, liquidityPercent, slots, taken) => {
       const room = { slots, othersCount: taken, freeMsat: () => 0n };
@@ -40,6 +40,6 @@ describe("a peer's share of a channel", () => {
       expect(admission({ slotsPercent, liquidityPercent, heldSeconds: 1 }, none, room, MAX_WAIT_MS)).toBe('pass');
       expect(admission({ slotsPercent: 100, liquidityPercent: 100, heldSeconds: 1 }, full, room, 0)).toBe('pass');
     });
-    fc.assert(property, { seed: 7 });
+    await fc.assert(property, { seed: 7 });
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
@@ -15,7 +15,7 @@ const details: HtlcDetails = {
 const failed: HtlcRemoval = { kind: 'failed', reason: bytes };
 const fulfilled: HtlcRemoval = { kind: 'fulfilled', paymentPreimage: bytes };
 
-it('keeps the sums of each state equal to its HTLCs, to the msat', () => {
+it('keeps the sums of each state equal to its HTLCs, to the msat', async () => {
   const DUST_MSAT = 4n;
   const direction = fc.constantFrom('offered', 'received');
   const step = fc.oneof(
@@ -35,7 +35,7 @@ it('keeps the sums of each state equal to its HTLCs, to the msat', () => {
     },
     fc.constantFrom('disconnect', 'releaseSettled').map((method) => (table: HtlcTable) => table[method]()),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 100, maxLength: 200 }), (steps) => {
       const table = new HtlcTable();
       const tally = table.tally(DUST_MSAT);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { invoiceMachine, type InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
 import {
@@ -339,7 +339,7 @@ describe('the chart of an invoice', () => {
     expect(context.data.parts).toHaveLength(2);
   });
 
-  it('takes all parts or none: none is both fulfilled and failed, and none is fulfilled before the sum is there', () => {
+  it('takes all parts or none: none is both fulfilled and failed, and none is fulfilled before the sum is there', async () => {
     const { taken, expectEnough } = branches({ paid: 25, unpaid: 25 });
     const anyPart = fc
       .record({
@@ -359,7 +359,7 @@ describe('the chart of an invoice', () => {
       ),
       fc.constant<InvoiceEvent>({ type: 'settle', blockHeight: HEIGHT, nowMs: NOW }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyEvent, { maxLength: 25, size: 'max' }), fc.boolean(), (sequence, isHold) => {
         const seen = new Set<string>();
         const unique = sequence.filter((event) => {

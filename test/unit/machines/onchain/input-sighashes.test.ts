@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inputSighashes } from '../../../../machines/onchain/input-sighashes.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
@@ -17,8 +17,8 @@ const parts = fc.record({
 });
 
 describe('the sighashes of inputs', () => {
-  it('are those of bitcoinjs-lib', () => {
-    fc.assert(
+  it('are those of bitcoinjs-lib', async () => {
+    await fc.assert(
       fc.property(parts, script, amount, ({ version, lockTime, inputs, outputs }, scriptCode, amountSat) => {
         const transaction = Object.assign(new Transaction(), { version, locktime: lockTime });
         for (const input of inputs) transaction.addInput(...input);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
 import { outputCharts } from '../../../../machines/onchain/output-charts.ts';
@@ -165,9 +165,9 @@ describe('the charts of outputs', () => {
     fc.constant<OutputEvent>({ type: 'preimageKnown', paymentPreimage }),
   );
 
-  it.each(kinds)('%s: whatever comes, it is in a state of its own, and irrevocable for good', (kind) => {
+  it.each(kinds)('%s: whatever comes, it is in a state of its own, and irrevocable for good', async (kind) => {
     const states = Object.keys((outputCharts[kind] as AnyStateMachine).states);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(eventOf, { maxLength: 40 }), (events) => {
         let current = row(kind, { htlc: htlc('offered') });
         for (const event of events) {

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { paymentMachine, type PaymentState } from '../../../../machines/payment/payment.machine.ts';
 import {
@@ -255,7 +255,7 @@ describe('the chart of a payment', () => {
     },
   );
 
-  it('has never more out than it is to pay, and ends only when nothing is', () => {
+  it('has never more out than it is to pay, and ends only when nothing is', async () => {
     const { taken, expectEnough } = branches({ waiting: 20, probed: 10, ending: 100 });
     const anyRoutes = fc.integer({ min: 1, max: 3 }).map((parts) => ({ type: 'routes', parts }) as const);
     const anyAnswer = fc
@@ -276,7 +276,7 @@ describe('the chart of a payment', () => {
       { arbitrary: anyRoutes, weight: 3 },
       { arbitrary: anyAnswer, weight: 6 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom<PaymentPurpose>('payment', 'probe'),
         fc.array(anyEvent, { maxLength: 25, size: 'max' }),

@@ -1,5 +1,5 @@
 import { opcodes, script, Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { derivePublicKey } from '../../../../machines/commitment/keys.ts';
 import {
@@ -32,8 +32,8 @@ const terms: StreamTerms = {
 const payout = { script: Uint8Array.of(0, 20, ...new Uint8Array(20)), amountSat: 1_000n };
 
 describe('the script of a stream channel', () => {
-  it('matches its documented opcodes at any height', () => {
-    fc.assert(
+  it('matches its documented opcodes at any height', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 499_999_999 }), (expiryHeight) => {
         const { payeeKey, payerKey, refundKey } = terms;
         expect(streamScript({ ...terms, expiryHeight })).toEqual(
@@ -57,8 +57,8 @@ describe('the script of a stream channel', () => {
 });
 
 describe('the hash of a payment', () => {
-  it('is that of BIP 143 for the closing transaction', () => {
-    fc.assert(
+  it('is that of BIP 143 for the closing transaction', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: spendableMsat(terms) }), (totalMsat) => {
         const claim = closingClaim(terms, { totalMsat, signature: new Uint8Array(64) }, salt);
         const transaction = claimTransaction([claim], [...pairedOutputs([claim]), payout]);

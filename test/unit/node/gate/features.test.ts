@@ -1,6 +1,5 @@
 /** A feature puts the gate before its own outputs, so these tests look at a whole node. */
 import { expect, it } from 'vitest';
-import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi, type NodeOptions } from '../../../../src/features/all/node.ts';
 import type { RelayHandlers } from '../../../../src/features/nwc/transport.ts';
@@ -33,7 +32,7 @@ it('a webhook is posted only when the commits before it are acknowledged', async
 
 it('a Nostr relay hears of the node only when the commits before are acknowledged', async () => {
   const sent: string[] = [];
-  const dialled = withResolvers<RelayHandlers>();
+  const dialled = Promise.withResolvers<RelayHandlers>();
   const { mesh, gate, api } = await nodeWith(({ clock }) => ({
     nostr: {
       clock,

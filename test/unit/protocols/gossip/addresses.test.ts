@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString, toString } from 'uint8arrays';
 import { describe, expect, test } from 'vitest';
 import * as addresses from '../../../../protocols/gossip/addresses.ts';
@@ -37,13 +37,13 @@ describe('address descriptors', () => {
     });
   });
 
-  test('of any IP address come back as they were', () => {
+  test('of any IP address come back as they were', async () => {
     const port = fc.integer({ min: 1, max: 65535 });
     const address = fc.oneof(
       fc.record({ type: fc.constant('ipv4' as const), host: fc.ipV4(), port }),
       fc.record({ type: fc.constant('ipv6' as const), host: fc.ipV6(), port }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(address, (original) => {
         const bytes = encodeAddresses([original]);
         const [decoded] = decodeAddresses(bytes).addresses;
@@ -81,8 +81,8 @@ describe('address descriptors', () => {
     }
   });
 
-  test('of any bytes are read, or refused with a WireError', () => {
-    fc.assert(
+  test('of any bytes are read, or refused with a WireError', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 6 }), fc.uint8Array({ maxLength: 80 }), (type, bytes) => {
         let found;
         try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compare, concat, equals } from 'uint8arrays';
 import { describe, expect, test } from 'vitest';
 import { hash256 } from '../../../../protocols/crypto/hash.ts';
@@ -89,8 +89,8 @@ describe('gossip messages', () => {
     expect(() => verify(decoded)).not.toThrow();
   });
 
-  test.each(all)('%s with any bit changed is refused', (_name, gossip) => {
-    fc.assert(
+  test.each(all)('%s with any bit changed is refused', async (_name, gossip) => {
+    await fc.assert(
       fc.property(fc.integer({ min: 2, max: gossip.raw.length - 1 }), fc.nat(7), (at, bit) => {
         const bytes = gossip.raw.slice();
         bytes[at] = bytes[at]! ^ (1 << bit);
@@ -194,11 +194,11 @@ describe('aliases', () => {
     expect(() => node.encodeAlias('é'.repeat(17))).toThrow(WireError);
   });
 
-  test('never print control characters or broken UTF-8', () => {
+  test('never print control characters or broken UTF-8', async () => {
     const broken = Uint8Array.of(0x41, 0x1b, 0x5b, 0x0a, 0x00, 0x42, 0xff, 0x00);
     expect(node.decodeAlias(broken)).toBe('A\ufffd[\ufffd\ufffdB\ufffd');
     expect(node.decodeAlias(new TextEncoder().encode('a\u202eb\u2028'))).toBe('a\ufffdb\ufffd');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
         // Some signs of Arabic count as format characters, and are visible.
         expect(node.decodeAlias(bytes)).not.toMatch(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]/u);
@@ -215,8 +215,8 @@ describe('short channel ids', () => {
     expect(formatScid(0x083a8400034d0001n)).toBe('539268x845x1');
   });
 
-  test('come back from their text and their parts', () => {
-    fc.assert(
+  test('come back from their text and their parts', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (scid) => {
         expect(parseScid(formatScid(scid))).toBe(scid);
         expect(scidFromParts(scidToParts(scid))).toBe(scid);

@@ -1,5 +1,5 @@
 import { base64urlnopad } from '@scure/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { fromBase64, textToBase64Url, toBase64Url } from '../../../../protocols/http402/base64.ts';
 import { credentialWriter, formatPaymentCredential } from '../../../../protocols/http402/payment-scheme.ts';
@@ -12,8 +12,8 @@ function attempt(read: () => Uint8Array): Uint8Array | 'refused' {
   }
 }
 
-it('Node.js writes, reads and refuses base64 as a page does', () => {
-  fc.assert(
+it('Node.js writes, reads and refuses base64 as a page does', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.string({ unit: fc.constantFrom(...'AQgw9-_ .é') }), (text, code) => {
       const bytes = new TextEncoder().encode(text);
       expect([toBase64Url(bytes), textToBase64Url(text)]).toEqual(Array(2).fill(base64urlnopad.encode(bytes)));

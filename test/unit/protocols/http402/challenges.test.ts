@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseChallenges } from '../../../../protocols/http402/challenges.ts';
 import { Http402Error } from '../../../../protocols/http402/errors.ts';
@@ -45,7 +45,7 @@ describe('WWW-Authenticate', () => {
     expect(() => parseChallenges(header)).toThrow(Http402Error);
   });
 
-  test('of any text is read or refused with the typed error', () => {
+  test('of any text is read or refused with the typed error', async () => {
     const piece = fc.constantFrom(
       ' ',
       ',',
@@ -64,7 +64,7 @@ describe('WWW-Authenticate', () => {
       fc.array(piece, { maxLength: 60 }).map((pieces) => pieces.join('')),
       fc.string(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (header) => {
         try {
           l402Of(header);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { importMacaroon, newMacaroon } from 'macaroon';
 import { describe, expect, test } from 'vitest';
 import { Http402Error } from '../../../../protocols/http402/errors.ts';
@@ -12,8 +12,8 @@ const location = fc.string({ unit: 'grapheme', maxLength: 200 });
 const drawn = { rootKey: bytes32, identifier: fc.uint8Array({ minLength: 66, maxLength: 66 }), location, caveats };
 
 describe('macaroons', () => {
-  test('of ours are verified by the package macaroon, and come back as they were', () => {
-    fc.assert(
+  test('of ours are verified by the package macaroon, and come back as they were', async () => {
+    await fc.assert(
       fc.property(fc.record(drawn), ({ rootKey, ...parts }) => {
         const macaroon = mintMacaroon(rootKey, parts);
         const bytes = encodeMacaroon(macaroon);
@@ -28,8 +28,8 @@ describe('macaroons', () => {
     );
   });
 
-  test('of the package macaroon are verified by ours, with caveats that a holder added', () => {
-    fc.assert(
+  test('of the package macaroon are verified by ours, with caveats that a holder added', async () => {
+    await fc.assert(
       fc.property(fc.record(drawn), ({ rootKey, caveats, ...parts }) => {
         const theirs = newMacaroon({ ...parts, rootKey });
         for (const caveat of caveats) theirs.addFirstPartyCaveat(caveat);
@@ -81,14 +81,14 @@ describe('macaroons', () => {
     expect(() => decodeMacaroon(encodeMacaroon(many))).toThrow('at most 64 caveats');
   });
 
-  test('cut short, changed or made up are read or refused with the typed error', () => {
+  test('cut short, changed or made up are read or refused with the typed error', async () => {
     const valid = encodeMacaroon(
       mintMacaroon(new Uint8Array(32), { location: 'shop', identifier: new Uint8Array(66), caveats: ['a=b'] }),
     );
     const changed = fc
       .tuple(fc.nat(valid.length), fc.nat(valid.length - 1), fc.nat(255))
       .map(([end, place, byte]) => valid.with(place, byte).subarray(0, end));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(changed, fc.uint8Array({ maxLength: 300 })), (bytes) => {
         try {
           const macaroon = decodeMacaroon(bytes);

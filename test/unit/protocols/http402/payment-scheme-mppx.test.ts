@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseChallenges } from '../../../../protocols/http402/challenges.ts';
 import {
@@ -18,8 +18,8 @@ import { challenge, receipt, request, rootKey, secretKey } from '../../../harnes
 
 const preimage = 'ab'.repeat(32);
 
-test('any JSON comes back equal, and is written as mppx writes it', () => {
-  fc.assert(
+test('any JSON comes back equal, and is written as mppx writes it', async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string({ unit: 'grapheme' }), fc.jsonValue()), (value) => {
       const text = encodeJson(value);
       expect(decodeJson(text)).toEqual(JSON.parse(JSON.stringify(value)));
@@ -35,8 +35,8 @@ describe('a challenge', () => {
     expect(Challenge.verify(theirs, { secretKey })).toBe(true);
   });
 
-  test('of mppx is read by ours, which computes the same id', () => {
-    fc.assert(
+  test('of mppx is read by ours, which computes the same id', async () => {
+    await fc.assert(
       fc.property(
         fc.record({
           realm: fc.stringMatching(/^[a-z0-9.:"\\ -]*$/),

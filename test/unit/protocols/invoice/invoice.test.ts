@@ -1,6 +1,6 @@
 // @module-tag long
 import { bech32, utf8 } from '@scure/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
@@ -98,8 +98,8 @@ const defaults = {
 };
 
 describe('invoices', () => {
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(invoices, (fields) => {
         const text = encodeInvoice(fields, sign);
         expect(decodeInvoice(text)).toEqual({ ...defaults, ...fields, payeeNodeId });
@@ -301,7 +301,7 @@ describe('for arbitrary text', () => {
     }
   };
 
-  it('reading it throws an InvoiceError or nothing', () => {
+  it('reading it throws an InvoiceError or nothing', async () => {
     // The last is the Kelvin sign, whose lower case is a k.
     const character = fc.constantFrom(...TAG_LETTERS, '1', 'b', 'A', '\u212a');
     const mutated = fc
@@ -316,10 +316,10 @@ describe('for arbitrary text', () => {
       fc.string({ unit: 'binary' }),
       fc.string().map((rest) => `lnbc${rest}`),
     );
-    fc.assert(fc.property(text, alwaysInvoiceError), { numRuns: 500 });
+    await fc.assert(fc.property(text, alwaysInvoiceError), { numRuns: 500 });
   });
 
-  it('a valid checksum and signature lead to no other error', () => {
+  it('a valid checksum and signature lead to no other error', async () => {
     const word = fc.nat({ max: 31 });
     const tagged = fc
       .tuple(fc.constantFrom(...TAG_LETTERS), fc.array(word, { maxLength: 120 }))
@@ -329,16 +329,16 @@ describe('for arbitrary text', () => {
       fc.array(tagged).map((all) => all.flat()),
     );
     const prefix = fc.constantFrom('lnbc', 'lntb1', 'lntbs20m', 'lnbcrt1p');
-    fc.assert(
+    await fc.assert(
       fc.property(body, prefix, (fields, chosen) => alwaysInvoiceError(signed(fields, { prefix: chosen }))),
       { numRuns: 500 },
     );
   });
 
-  it('a signature of any 104 words leads to no other error', () => {
+  it('a signature of any 104 words leads to no other error', async () => {
     const { prefix, words: all } = bech32.decode(valid, false);
     const signature = fc.array(fc.nat({ max: 31 }), { minLength: 104, maxLength: 104 });
-    fc.assert(
+    await fc.assert(
       fc.property(signature, (random) => {
         alwaysInvoiceError(bech32.encode(prefix, [...all.slice(0, -104), ...random], false));
       }),

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OfferError } from '../../../../protocols/offer/errors.ts';
 import { decodeInvoiceError, encodeInvoiceError } from '../../../../protocols/offer/invoice-error.ts';
@@ -36,8 +36,8 @@ describe('damaged bytes', () => {
     ['an offer', encodeOffer(offer), (bytes) => encodeOffer(decodeOffer(bytes))],
     ['a refund', encodeInvoiceRequest(refund()), (bytes) => encodeInvoiceRequest(decodeInvoiceRequest(bytes))],
     ['an error', encodeInvoiceError({ error: 'No' }), (bytes) => encodeInvoiceError(decodeInvoiceError(bytes))],
-  ])('of %s are refused, or written again as they came', (_, sample, again) => {
-    fc.assert(
+  ])('of %s are refused, or written again as they came', async (_, sample, again) => {
+    await fc.assert(
       fc.property(fc.oneof(damaged(sample), fc.uint8Array()), (bytes) => {
         expect(orRefused(() => again(bytes)) ?? bytes).toEqual(bytes);
       }),
@@ -48,9 +48,9 @@ describe('damaged bytes', () => {
   it.each<[string, Uint8Array, (bytes: Uint8Array) => object]>([
     ['a request', encodeInvoiceRequest(request), decodeInvoiceRequest],
     ['an invoice', encodeBolt12Invoice(invoiceFor(request)), decodeBolt12Invoice],
-  ])('of %s never change what is signed', (_, sample, read) => {
+  ])('of %s never change what is signed', async (_, sample, read) => {
     const original = read(sample);
-    fc.assert(
+    await fc.assert(
       fc.property(damaged(sample), (bytes) => {
         expect(orRefused(() => read(bytes)) ?? original).toMatchObject(original);
       }),
@@ -59,9 +59,9 @@ describe('damaged bytes', () => {
   });
 });
 
-it('any text is an offer or is refused', () => {
+it('any text is an offer or is refused', async () => {
   const text = writeOffer(offer);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(text.length), fc.string({ unit: 'binary', maxLength: 3 }), (place, added) => {
       const read = orRefused(() => readOffer(text.slice(0, place) + added + text.slice(place)));
       if (read !== undefined) expect(readOffer(writeOffer(read))).toEqual(read);

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OfferError } from '../../../../protocols/offer/errors.ts';
 import { invoiceForm } from '../../../../protocols/offer/invoice.ts';
@@ -15,9 +15,9 @@ const offer = { ...coffee, unknownRecords: [{ type: 1_000_000_001n, value: Uint8
 const invoice = invoiceFor(requestFor(offer, { payerNote: 'A secret' }));
 const typesOf = (text: string) => decode(rawTlvStream, fromText('lnp', text)).map(({ type }) => type);
 
-it('a proof shows the chosen fields and no others', () => {
+it('a proof shows the chosen fields and no others', async () => {
   const types = invoiceForm.records(invoice).map(({ type }) => type);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(types), (shown) => {
       const text = writePayerProof(invoice, { preimage, shown }, payer.sign);
       const expected = types.filter((type) => type > 0n && [...shown, 88n, 168n, 176n, 240n].includes(type));
@@ -72,9 +72,9 @@ describe('a proof that the payer has changed and signed again', () => {
     expect(() => readPayerProof(changed(type, change))).toThrow(message);
   });
 
-  it('is refused with any byte changed by somebody else', () => {
+  it('is refused with any byte changed by somebody else', async () => {
     const bytes = fromText('lnp', text);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), (place, bits) => {
         const damaged = bytes.map((byte, index) => (index === place ? byte ^ bits : byte));
         expect(() => readPayerProof(toText('lnp', damaged))).toThrow(OfferError);

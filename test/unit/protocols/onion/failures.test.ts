@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat } from 'uint8arrays/concat';
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
@@ -76,8 +76,8 @@ describe('failure messages', () => {
     expect(decodeFailure(fromString(bytes, 'hex'))).toEqual(expected);
   });
 
-  it('are read without throwing, whatever they hold, and so that they can be written again', () => {
-    fc.assert(
+  it('are read without throwing, whatever they hold, and so that they can be written again', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const message = decodeFailure(bytes);
         expect(decodeFailure(encodeFailure(message))).toEqual(message);
@@ -113,11 +113,11 @@ describe('error packets', () => {
     expect(readErrorPacket(secrets, packet)).toEqual({ readable: true, hopIndex: 0, failure: long });
   });
 
-  it('are attributed to the hop that made them, on routes of 1 to 27 hops', () => {
+  it('are attributed to the hop that made them, on routes of 1 to 27 hops', async () => {
     const place = fc
       .integer({ min: 1, max: 27 })
       .chain((hopCount) => fc.tuple(fc.constant(hopCount), fc.nat({ max: hopCount - 1 })));
-    fc.assert(
+    await fc.assert(
       fc.property(place, fc.constantFrom(...examples), ([hopCount, hopIndex], [message]) => {
         const packet = backFrom(hopIndex, createErrorPacket(secrets[hopIndex]!, message));
         const result = readErrorPacket(secrets.slice(0, hopCount), packet);
@@ -126,9 +126,9 @@ describe('error packets', () => {
     );
   });
 
-  it('that a hop on the way has altered cannot be read', () => {
+  it('that a hop on the way has altered cannot be read', async () => {
     const packet = backFrom(5, createErrorPacket(secrets[5]!, failure));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: packet.length - 1 }), fc.integer({ min: 1, max: 255 }), (index, mask) => {
         const altered = packet.slice();
         altered[index] = altered[index]! ^ mask;
@@ -137,10 +137,10 @@ describe('error packets', () => {
     );
   });
 
-  it('that no hop of the route has made cannot be read, whatever their length', () => {
+  it('that no hop of the route has made cannot be read, whatever their length', async () => {
     const route = secrets.slice(0, 3);
     const random = fc.uint8Array({ maxLength: 400 });
-    fc.assert(
+    await fc.assert(
       fc.property(random, (packet) => {
         expect(readErrorPacket(route, packet)).toEqual({ readable: false });
       }),

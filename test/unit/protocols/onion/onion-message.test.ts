@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { blindPath } from '../../../../protocols/onion/blinding.ts';
@@ -76,12 +76,12 @@ describe('an onion message', () => {
     expect(peel(messageOf(data, first))).toBeUndefined();
   });
 
-  it('is ignored wherever it was altered or cut, and whatever its payload is', () => {
+  it('is ignored wherever it was altered or cut, and whatever its payload is', async () => {
     const whole = messageOf([onward, {}]);
     const { onionMessagePacket: packet } = whole;
     const altered = (bytes: Uint8Array, at: number) =>
       bytes.map((byte, i) => (i === at % bytes.length ? byte ^ 1 : byte));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(packet.length - 1), fc.uint8Array({ minLength: 2, maxLength: 60 }), (at, payload) => {
         expect(peel({ ...whole, onionMessagePacket: altered(packet, at) })).toBeUndefined();
         expect(peel({ ...whole, onionMessagePacket: packet.slice(0, at) })).toBeUndefined();

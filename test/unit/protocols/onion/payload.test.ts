@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromString } from 'uint8arrays/from-string';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it } from 'vitest';
@@ -31,17 +31,17 @@ const finalPayload = fc.record(
 );
 
 describe('payloads', () => {
-  it('of forwarders round-trip', () => {
+  it('of forwarders round-trip', async () => {
     const payload = fc.record({ ...common, shortChannelId: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }) });
-    fc.assert(
+    await fc.assert(
       fc.property(payload, (value) => {
         expect(decodeForwardPayload(encodePayload(value))).toEqual(value);
       }),
     );
   });
 
-  it('of final nodes round-trip', () => {
-    fc.assert(
+  it('of final nodes round-trip', async () => {
+    await fc.assert(
       fc.property(finalPayload, (value) => {
         expect(decodeFinalPayload(encodePayload(value))).toEqual(value);
       }),
@@ -141,7 +141,7 @@ describe('a payload that is refused', () => {
     expect(() => decodeFinalPayload(bytes('020101'))).toThrow(OnionPayloadError);
   });
 
-  it('is refused with an OnionPayloadError whatever it holds', () => {
+  it('is refused with an OnionPayloadError whatever it holds', async () => {
     const mutated = finalPayload.chain((payload) => {
       const encoded = encodePayload(payload);
       return fc.tuple(fc.nat({ max: encoded.length - 1 }), fc.nat({ max: 255 })).map(([index, value]) => {
@@ -149,7 +149,7 @@ describe('a payload that is refused', () => {
         return encoded;
       });
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(mutated, fc.uint8Array({ maxLength: 100 })), (payload) => {
         for (const decode of [decodeForwardPayload, decodeFinalPayload]) {
           try {

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat } from 'uint8arrays/concat';
 import { describe, expect, it } from 'vitest';
 import { hmacSha256, sha256 } from '../../../../protocols/crypto/hash.ts';
@@ -52,7 +52,7 @@ function peelAll(packet: Uint8Array, hopCount: number) {
 }
 
 describe('packets', () => {
-  it('bring each hop its payload and secret, on routes of 1 to 20 hops', () => {
+  it('bring each hop its payload and secret, on routes of 1 to 20 hops', async () => {
     const route = fc.integer({ min: 1, max: 20 }).chain((hopCount) =>
       fc.array(fc.uint8Array({ minLength: 2, maxLength: Math.floor(1300 / hopCount) - 35 }), {
         minLength: hopCount,
@@ -60,7 +60,7 @@ describe('packets', () => {
       }),
     );
     const key = fc.uint8Array({ minLength: 32, maxLength: 32 }).filter((bytes) => secp256k1.isSecretKey(bytes));
-    fc.assert(
+    await fc.assert(
       fc.property(route, key, (payloads, randomKey) => {
         const { packet, sharedSecrets } = onionFor(payloads, randomKey);
         const found = peelAll(packet, payloads.length);
@@ -122,7 +122,7 @@ describe('a packet that cannot be peeled', () => {
     expect(() => peelOnion(packet, new Uint8Array(32), ecdhOf(0))).toThrow(OnionError);
   });
 
-  it('is always answered with a BADONION failure, wherever it was altered', () => {
+  it('is always answered with a BADONION failure, wherever it was altered', async () => {
     const mutation = fc.array(fc.tuple(fc.nat({ max: PACKET_LENGTH - 1 }), fc.integer({ min: 1, max: 255 })), {
       minLength: 1,
       maxLength: 8,
@@ -138,7 +138,7 @@ describe('a packet that cannot be peeled', () => {
       { weight: 1, arbitrary: fc.uint8Array({ maxLength: 2000 }) },
       { weight: 1, arbitrary: randomBody.map((body) => concat([packet.subarray(0, 34), body])) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(hostile, (bytes) => {
         const error = thrownBy(() => peelOnion(bytes, paymentHash, ecdhOf(0)));
         expect(error).toBeInstanceOf(OnionError);

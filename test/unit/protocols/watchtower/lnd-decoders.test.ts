@@ -1,7 +1,7 @@
 // @module-tag long
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concat } from 'uint8arrays/concat';
 import { describe, expect, it } from 'vitest';
 import { completeJustice } from '../../../../machines/tower/lnd-justice.ts';
@@ -69,8 +69,8 @@ describe("the messages of lnd's watchtower", () => {
     expect(decodeLndMessage(encodeLndMessage(message))).toEqual(message);
   });
 
-  it('give a typed error for damaged bytes, or a message that can be written again', () => {
-    fc.assert(
+  it('give a typed error for damaged bytes, or a message that can be written again', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...samples).chain(damaged), (bytes) => {
         const result = outcome(() => decodeLndMessage(bytes));
         if (result !== 'accepted') return void expect(result).toMatch(/^wire_/);
@@ -116,9 +116,9 @@ describe('a blob', () => {
     expect(outcome(() => encryptKit({ ...kit, payoutScript: new Uint8Array(43) }, txid, nonce))).toBe('wire_too_long');
   });
 
-  it('with a damaged kit gives a typed error, or the transaction that the client signed', () => {
+  it('with a damaged kit gives a typed error, or the transaction that the client signed', async () => {
     const policy = { blobType: 6, feeratePerKw: vector.feeratePerKw } as const;
-    const outcomes = fc.sample(damaged(plaintext), 1000).map((bytes) => {
+    const outcomes = (await fc.sample(damaged(plaintext), 1000)).map((bytes) => {
       const justice = () => completeJustice(policy, decryptKit(sealed(bytes), txid), breach);
       const result = outcome(justice);
       if (result === 'accepted') expect(justice().toHex()).toBe(vector.justice);

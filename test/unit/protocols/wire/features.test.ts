@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { describe, expect, test } from 'vitest';
 import * as features from '../../../../protocols/wire/features.ts';
@@ -6,8 +6,8 @@ import * as features from '../../../../protocols/wire/features.ts';
 const { encodeFeatureBits, encodeFeatures, missingDependencies, missingRequired } = features;
 
 describe('feature bitfields', () => {
-  test('hold the bits that were set, in the fewest bytes', () => {
-    fc.assert(
+  test('hold the bits that were set, in the fewest bytes', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.nat(300)), (bits) => {
         const encoded = encodeFeatureBits(bits);
         expect(features.featureBits(encoded)).toEqual([...bits].sort((a, b) => a - b));
@@ -23,9 +23,9 @@ describe('feature bitfields', () => {
     expect(features.featureBits(new Uint8Array(3))).toEqual([]);
   });
 
-  test('are or-ed as integers, whatever their lengths', () => {
+  test('are or-ed as integers, whatever their lengths', async () => {
     const bits = fc.uniqueArray(fc.nat(100));
-    fc.assert(
+    await fc.assert(
       fc.property(bits, bits, (a, b) => {
         const combined = features.combineFeatures(encodeFeatureBits(a), encodeFeatureBits(b));
         expect(combined).toEqual(encodeFeatureBits([...a, ...b]));

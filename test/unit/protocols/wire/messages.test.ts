@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import * as wire from '../../../../protocols/wire/messages.ts';
@@ -16,8 +16,8 @@ const bytes32 = new Uint8Array(32);
 const updateFee = encodeMessage({ type: 'update_fee', channelId: bytes32, feeratePerKw: 253 });
 
 describe('every message', () => {
-  test.each(names)('%s comes back as it was, byte for byte', (name) => {
-    fc.assert(
+  test.each(names)('%s comes back as it was, byte for byte', async (name) => {
+    await fc.assert(
       fc.property(arbitraries[name] as fc.Arbitrary<wire.Message>, (message) => {
         const bytes = encodeMessage(message);
         expect((bytes[0]! << 8) | bytes[1]!).toBe(wire.MESSAGE_TYPE_NUMBERS[name]);
@@ -53,19 +53,19 @@ describe('decodeMessage', () => {
     expect(decodeMessage(again)).toStrictEqual(message);
   }
 
-  test.each(names)('survives every truncation of %s', (name) => {
-    const [message] = fc.sample(arbitraries[name] as fc.Arbitrary<wire.Message>, { numRuns: 1, seed: 7 });
+  test.each(names)('survives every truncation of %s', async (name) => {
+    const [message] = await fc.sample(arbitraries[name] as fc.Arbitrary<wire.Message>, { numRuns: 1, seed: 7 });
     const bytes = encodeMessage(message!);
     for (let length = 0; length < bytes.length; length++) expectSound(bytes.subarray(0, length));
   });
 
-  test('survives thousands of mutations', () => {
+  test('survives thousands of mutations', async () => {
     const edit = fc.record({
       at: fc.nat(),
       cut: fc.nat(4),
       insert: fc.uint8Array({ maxLength: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessage, fc.array(edit, { minLength: 1, maxLength: 4 }), (message, edits) => {
         let bytes = encodeMessage(message);
         for (const { at, cut, insert } of edits) {
@@ -78,9 +78,9 @@ describe('decodeMessage', () => {
     );
   });
 
-  test('survives random bytes after each type', () => {
+  test('survives random bytes after each type', async () => {
     const type = fc.constantFrom(...Object.values(wire.MESSAGE_TYPE_NUMBERS));
-    fc.assert(
+    await fc.assert(
       fc.property(type, fc.uint8Array({ maxLength: 500 }), (number, payload) => {
         expectSound(join([number >> 8, number & 0xff], payload));
       }),
@@ -120,9 +120,9 @@ describe('decodeMessage', () => {
     ['an odd record', [0x0b, 1, 9]],
     ['an even record', [0x0a, 0]],
     ['no records', [0xff, 0xff, 0]],
-  ])('keeps the extension of a gossip message, which may be %s', (_, extension) => {
+  ])('keeps the extension of a gossip message, which may be %s', async (_, extension) => {
     for (const name of ['channel_announcement', 'node_announcement', 'channel_update'] as const) {
-      const [message] = fc.sample<MessageOf<typeof name>>(arbitraries[name], 1);
+      const [message] = await fc.sample<MessageOf<typeof name>>(arbitraries[name], 1);
       const { extension: _without, ...plain } = message!;
       const bytes = join(encodeMessage(plain), extension);
       const decoded = decodeMessage(bytes);
@@ -143,8 +143,8 @@ describe('decodeMessage', () => {
     );
   });
 
-  test('takes more than 21 million bitcoin as a limit, but not as an amount', () => {
-    const [offer] = fc.sample(arbitraries.open_channel, 1);
+  test('takes more than 21 million bitcoin as a limit, but not as an amount', async () => {
+    const [offer] = await fc.sample(arbitraries.open_channel, 1);
     const limited = { ...offer!, maxHtlcValueInFlightMsat: 2n ** 64n - 1n };
     expect(decodeMessage(encodeMessage(limited))).toEqual(limited);
     const bytes = encodeMessage(limited);
@@ -153,8 +153,8 @@ describe('decodeMessage', () => {
     expect(() => encodeMessage({ ...offer!, pushMsat: 2n ** 63n })).toThrow(WireError);
   });
 
-  test('refuses commitment numbers beyond 48 bits', () => {
-    const [reestablish] = fc.sample(arbitraries.channel_reestablish, 1);
+  test('refuses commitment numbers beyond 48 bits', async () => {
+    const [reestablish] = await fc.sample(arbitraries.channel_reestablish, 1);
     const bytes = encodeMessage(reestablish!);
     bytes[2 + 32 + 1] = 1;
     expect(() => decodeMessage(bytes)).toThrow(/nextCommitmentNumber: expected a 48-bit/);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { bigsize, tu16, tu32, tu64 } from '../../../../protocols/wire/bigsize.ts';
 import { decode, encode, type Codec } from '../../../../protocols/wire/codec.ts';
@@ -23,16 +23,16 @@ const bigints: [string, Codec<bigint>, bigint, bigint][] = [
 ];
 
 describe('integers', () => {
-  test.each(numbers)('%s holds its range and no more', (_name, codec, min, max) => {
-    fc.assert(fc.property(fc.integer({ min, max }), (value) => decode(codec, encode(codec, value)) === value));
+  test.each(numbers)('%s holds its range and no more', async (_name, codec, min, max) => {
+    await fc.assert(fc.property(fc.integer({ min, max }), (value) => decode(codec, encode(codec, value)) === value));
     for (const value of [min, max]) expect(decode(codec, encode(codec, value))).toBe(value);
     for (const value of [min - 1, max + 1, 0.5, Number.NaN, '1', undefined]) {
       expect(() => encode(codec, value as number)).toThrow(WireError);
     }
   });
 
-  test.each(bigints)('%s holds its range and no more', (_name, codec, min, max) => {
-    fc.assert(fc.property(fc.bigInt({ min, max }), (value) => decode(codec, encode(codec, value)) === value));
+  test.each(bigints)('%s holds its range and no more', async (_name, codec, min, max) => {
+    await fc.assert(fc.property(fc.bigInt({ min, max }), (value) => decode(codec, encode(codec, value)) === value));
     for (const value of [min, max]) expect(decode(codec, encode(codec, value))).toBe(value);
     for (const value of [min - 1n, max + 1n, 1, '1', undefined]) {
       expect(() => encode(codec, value as bigint)).toThrow(WireError);
@@ -55,9 +55,9 @@ describe('integers', () => {
     }
   });
 
-  test('of any bytes are refused or read in the one way that they are written', () => {
+  test('of any bytes are refused or read in the one way that they are written', async () => {
     const codecs = [...numbers, ...bigints].map(([, codec]) => codec as Codec<number | bigint>);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...codecs), fc.uint8Array({ maxLength: 10 }), (codec, bytes) => {
         let value;
         try {

@@ -1,6 +1,6 @@
 /** What holds whatever is lost, repeated or done at the same time: spent ≤ authorized ≤ budget. */
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sumOf } from '../../../../protocols/units.ts';
 import { ConnectionError } from '../../../../src/api/api-error.ts';
@@ -18,7 +18,7 @@ const run = fc.record({
   perDayMsat: fc.bigInt(0n, 30_000n),
   /** How many requests are sent at the same time, by programs that follow each other. */
   programs: fc.array(fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 3 }), { minLength: 1, maxLength: 2 }),
-  fates: fc.infiniteStream(fate),
+  fates: fc.iterator(fate, { minLength: Infinity }),
 });
 
 it('spends no more than it paid, and pays no more than the budgets allow', async () => {

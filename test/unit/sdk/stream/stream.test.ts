@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Transaction } from 'bitcoinjs-lib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { verifyScript } from '../../../../src/adapters/bitcore/verify.ts';
@@ -45,16 +45,16 @@ it('the example in the documentation works', async () => {
 });
 
 describe('a payee', () => {
-  it('has the highest total that the payer signed, in whatever order payments come and however often', () => {
+  it('has the highest total that the payer signed, in whatever order payments come and however often', async () => {
     const amounts = fc.array(fc.bigInt(0n, 900_000n), { minLength: 1, maxLength: 20 });
-    fc.assert(
-      fc.property(amounts, fc.infiniteStream(fc.nat()), (payments, order) => {
+    await fc.assert(
+      fc.property(amounts, fc.iterator(fc.nat(), { minLength: Infinity }), (payments, order) => {
         const payer = new StreamPayer(terms, payerSecret);
         const payee = new StreamPayee(terms);
         const sent = payments.map((amountMsat) => payer.pay(amountMsat));
         let sumMsat = 0n;
         const deliveries = [...sent, ...sent.slice(0, 5)];
-        for (const bytes of deliveries.toSorted(() => (order.next().value % 3) - 1))
+        for (const bytes of deliveries.toSorted(() => (order.next().value! % 3) - 1))
           sumMsat += payee.receive(bytes).msat;
         expect([payee.totalMsat, sumMsat]).toEqual([payer.totalMsat, payer.totalMsat]);
       }),

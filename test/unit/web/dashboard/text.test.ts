@@ -1,7 +1,7 @@
 /** What the dashboard shows of amounts, strangers' text, times and places: pure functions. */
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatMsat } from '../../../../src/common/amounts.ts';
 import { formatWholeSat, share } from '../../../../src/common/short-amounts.ts';
@@ -23,8 +23,8 @@ describe('amounts', () => {
     expect(formatMsat(amountMsat).replaceAll('\u202f', ' ')).toBe(`${text} sat`);
   });
 
-  it('come back as they were typed', () => {
-    fc.assert(
+  it('come back as they were typed', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 1n, max: 2_100_000_000_000_000_000n }), (amountMsat) => {
         expect(msatField({ amount: formatMsat(amountMsat) }, 'amount')).toBe(amountMsat.toString());
       }),
@@ -42,8 +42,8 @@ describe('amounts', () => {
 
   it('leave their decimals away without rounding up', () => expect(formatWholeSat(1_999n)).toBe('1'));
 
-  it('are shares between 0 and 1', () => {
-    fc.assert(
+  it('are shares between 0 and 1', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: -5n, max: 10n ** 20n }), fc.bigInt({ min: -5n, max: 10n ** 20n }), (part, whole) => {
         expect(share(part, whole)).toBeGreaterThanOrEqual(0);
         expect(share(part, whole)).toBeLessThanOrEqual(1);
@@ -70,8 +70,8 @@ describe("strangers' text", () => {
     },
   );
 
-  it('is never longer than it may be', () => {
-    fc.assert(
+  it('is never longer than it may be', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 400 }), (text) => {
         expect([...harmless(text, 50)].length).toBeLessThanOrEqual(51);
       }),
@@ -106,7 +106,7 @@ describe('the address', () => {
     ['#/channel/%zz', { view: 'channel', id: '%zz' }],
   ])('%s', (hash, route) => expect(parseRoute(hash)).toEqual(route));
 
-  it('encodes any route so that it is parsed back the same', () => {
+  it('encodes any route so that it is parsed back the same', async () => {
     const named = new Set(['channel', 'payment', 'sequence', 'chart']);
     const part = fc
       .string({ minLength: 1, maxLength: 12, unit: 'grapheme' })
@@ -118,7 +118,7 @@ describe('the address', () => {
       at: fc.option(fc.nat(999_999)),
       node2: fc.option(part),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(any, ({ view, node, id, at, node2 }) => {
         const route: Route = {
           view,

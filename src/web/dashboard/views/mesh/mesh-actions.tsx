@@ -1,4 +1,3 @@
-import { withResolvers } from '../../../../common/runtime/with-resolvers.ts';
 import { CloseAnyChannel, OpenChannel } from '../../actions/channel-actions.tsx';
 import { isPreparing } from '../../actions/cluster-actions.tsx';
 import { msatField, type Fields } from '../../actions/fields.ts';
@@ -40,7 +39,7 @@ async function pay(fields: Fields): Promise<string> {
   if (payer === payee) throw new ApiFailure('invalid_input', 'choose two different nodes');
   const terms = { amountMsat: msatField(fields, 'amountSat'), description: `from ${payer}` };
   const { invoice, paymentHash } = await nodeClient(payee).call('invoice', terms);
-  const begun = withResolvers<void>();
+  const begun = Promise.withResolvers<void>();
   const stop = onEvent((event) => event.type === 'payment' && event.paymentHash === paymentHash && begun.resolve());
   const outcome = nodeClient(payer).call('pay', { invoice }).then(outcomeOf);
   await Promise.race([begun.promise, outcome]).finally(stop);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
@@ -99,9 +99,9 @@ describe('the blinded paths of an invoice', () => {
     expect(unblind(tail!.pathKey, peer.ecdh).decrypt(tail!.hops[0]!.encryptedData)).toEqual(END);
   });
 
-  it("cost the payer exactly what the hops after its own ask, by BOLT 4's sums", () => {
+  it("cost the payer exactly what the hops after its own ask, by BOLT 4's sums", async () => {
     const rate = fc.nat({ max: 2_000_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: 1e8 }), rate, fc.nat({ max: 1e8 }), rate, (ownBase, ownRate, base, restRate) => {
         const up = (product: bigint): bigint => (product + 999_999n) / 1_000_000n;
         const own = { cltvExpiryDelta: 40, feeBaseMsat: BigInt(ownBase), feeProportionalMillionths: ownRate };

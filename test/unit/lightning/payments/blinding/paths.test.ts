@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { relayedMsat, totalRelay } from '../../../../../machines/forwarding/blinded-relay.ts';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
@@ -163,7 +163,7 @@ describe('the fees of a path', () => {
     expect(hops.reduce(relayedMsat, 110_125n)).toBe(100_000n);
   });
 
-  it('leave the payee its amount, though the payer rounds them down', () => {
+  it('leave the payee its amount, though the payer rounds them down', async () => {
     const hop = fc.record({
       cltvExpiryDelta: fc.constant(0),
       feeProportionalMillionths: fc.nat(2_000_000),
@@ -174,6 +174,6 @@ describe('the fees of a path', () => {
       const sentMsat = amountMsat + feeBaseMsat + (amountMsat * BigInt(feeProportionalMillionths)) / 1_000_000n;
       return hops.reduce(relayedMsat, sentMsat) >= amountMsat;
     });
-    fc.assert(property, { seed: 22, numRuns: 1_000 });
+    await fc.assert(property, { seed: 22, numRuns: 1_000 });
   });
 });

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
 import { atOnce } from '../../../../../src/common/runtime/slices.ts';
@@ -70,8 +70,8 @@ function apply(database: Database, { id, state, atMs }: Change): void {
 const sumMsat = (rows: readonly Pick<Change, 'id'>[]): bigint =>
   rows.reduce((sum, { id }) => sum + BigInt(2 ** id), 0n);
 
-it('has the totals of all rows, whether they came before the migration or after it', () => {
-  fc.assert(
+it('has the totals of all rows, whether they came before the migration or after it', async () => {
+  await fc.assert(
     fc.property(changes, changes, moment, (earlier, later, sinceMs) => {
       const database = openDatabase({ path: ':memory:' });
       database.migrate('payments', paymentsMigrations.slice(0, paymentsMigrations.indexOf(totalsMigration)));
@@ -125,10 +125,10 @@ it('skips only the forwards of the chosen channels for an offset', () => {
   expect(atOnce(new CircuitStore(database).settled(query)).map(({ incomingHtlcId }) => incomingHtlcId)).toEqual([3n]);
 });
 
-it("has a token's charges of any window, also if the clock goes back", () => {
+it("has a token's charges of any window, also if the clock goes back", async () => {
   const database = openDatabase({ path: ':memory:' });
   database.migrate('payments', paymentsMigrations);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(moment, moment)), (steps) => {
       database.run('DELETE FROM payments');
       const charges = new TokenCharges(database);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MAX_MSAT, type Msat } from '../../../../../protocols/units.ts';
 import { sharesProblem, splitAmount, type Share } from '../../../../../src/lightning/payments/tips/split.ts';
@@ -16,8 +16,8 @@ const shares = fc
   .map(([splits, fees, areFeesFirst]) => (areFeesFirst ? [...fees, ...splits] : [...splits, ...fees]))
   .map((all) => all.map(({ split, isFee }, index) => share(index, split, isFee)));
 
-it('gives each payee its share to the msat, and all of them the whole amount', () => {
-  fc.assert(
+it('gives each payee its share to the msat, and all of them the whole amount', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: 1n, max: MAX_MSAT }), shares, (amountMsat, payees) => {
       expect(sharesProblem(payees)).toBeUndefined();
       const parts = splitAmount(amountMsat, payees);

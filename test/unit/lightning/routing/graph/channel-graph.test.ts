@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import type { EdgePolicy, GraphChannel } from '../../../../../src/lightning/routing/graph/channel.ts';
@@ -94,7 +94,7 @@ describe('the channel graph', () => {
     );
   });
 
-  it('is, after any history of additions, updates, removals and restarts, what a plain map would be', () => {
+  it('is, after any history of additions, updates, removals and restarts, what a plain map would be', async () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f'];
     const step = fc.record({
       kind: fc.constantFrom('add', 'add', 'update', 'remove', 'restart'),
@@ -104,7 +104,7 @@ describe('the channel graph', () => {
       direction: fc.constantFrom(0, 1) as fc.Arbitrary<0 | 1>,
       timestamp: fc.nat(5),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
         let graph = new ChannelGraph();
         const model = new Map<bigint, { ends: string[]; policies: (EdgePolicy | undefined)[] }>();

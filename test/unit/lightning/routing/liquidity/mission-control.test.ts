@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ChannelDirection } from '../../../../../src/lightning/routing/graph/channel.ts';
 import {
@@ -188,7 +188,7 @@ describe('the price of risk', () => {
     expect(price(2_000_000, CAPACITY)).toBe(2900 * 99);
   });
 
-  it('is a finite integer that never falls as the amount rises, whatever was learned', () => {
+  it('is a finite integer that never falls as the amount rises, whatever was learned', async () => {
     const amount = fc.nat(CAPACITY);
     const step = fc.record({
       kind: fc.constantFrom('carried', 'settled', 'lacked', 'failed', 'wait') as fc.Arbitrary<
@@ -199,7 +199,7 @@ describe('the price of risk', () => {
       lasts: fc.constantFrom('briefly' as const, 'permanently' as const, undefined),
       certainty: fc.constantFrom(1, 0.5),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), amount, amount, (steps, a, b) => {
         const { clock, liquidity } = setUp();
         for (const { kind, edge, amount: moved, lasts, certainty } of steps) {

@@ -1,5 +1,5 @@
 // @module-tag long
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { spendableMsat } from '../../../../../machines/stream/terms.ts';
 import { receiptOf, sell, Shop } from '../../../../harness/paywall/shop.ts';
