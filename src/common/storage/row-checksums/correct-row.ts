@@ -60,9 +60,15 @@ export function correct(database: Database, { row, entry, original }: Damage): b
 export const isReported = (database: Database, damage: Damage, isCorrected: boolean): boolean =>
   !(isCorrected ? isRenumbered(damage) : wasWritten(database, damage));
 
+/** An `ENTRY_ID` ends with this if its second and third keys are 0. */
+const UNUSED_KEYS = '/30/30';
+
 /** The rows of a table without a key may get other rowids when the database is copied, which is no damage. */
 const isRenumbered = ({ row, entry }: Damage): boolean =>
-  row?.table.key[0] === 'rowid' && entry?.list === row.table.name && crcOf(bytesOf(row.cells)) === entry.checksum;
+  row?.table.key[0] === 'rowid' &&
+  entry?.list === row.table.name &&
+  entry.id.endsWith(UNUSED_KEYS) &&
+  crcOf(bytesOf(row.cells)) === entry.checksum;
 
 /** Returns true if SQL from outside the node has changed the row, so that the row may rightly differ from its checksum. */
 function wasWritten(database: Database, { row, entry }: Damage): boolean {

@@ -69,7 +69,14 @@ export class Tactics {
 
   /** Tells whether a revoked commitment is confirmed, of which the neighbour can still take something. */
   get isCheating(): boolean {
-    return this.closing?.isRevoked === true && this.loot.length + this.#unspentHtlcs().length > 0;
+    const { closing } = this;
+    if (closing?.isRevoked !== true) return false;
+    // Without the preimage, only the victim can spend an HTLC that it has offered. It need not if the fee is too high.
+    const isLeftOver = (output: HtlcOutput): boolean =>
+      closing.commitment.isOutgoing(output.htlc) &&
+      this.#preimageOf(output.htlc) === undefined &&
+      this.#world.victim.node.sweeper.isPostponed(closing.commitment.outpoint(output));
+    return this.loot.length > 0 || !this.#unspentHtlcs().every(isLeftOver);
   }
 
   /** Tells whether a commitment is confirmed, and either side can take one of its HTLCs now. */

@@ -117,7 +117,7 @@ class Publisher {
   constructor(onConnection: (socket: Socket) => void) {
     this.server = createServer((socket) => {
       this.sockets.push(socket);
-      socket.on('data', (bytes) => (this.received = concat([this.received, bytes])));
+      socket.on('data', (bytes: Buffer) => (this.received = concat([this.received, bytes])));
       socket.on('error', () => {});
       onConnection(socket);
     });

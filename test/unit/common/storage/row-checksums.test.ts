@@ -71,7 +71,7 @@ describe('one flipped bit', () => {
         expect(dump(file), drawn.name).toEqual(before);
         const found = reports.splice(0);
         // A checksum that names another rowid looks like one of a copied table.
-        if (!drawn.name.startsWith('row_checksums.k') || found.length > 0)
+        if (!drawn.name.startsWith('row_checksums.k0') || found.length > 0)
           expect(found, drawn.name).toEqual([expect.stringMatching(/one bit was flipped/)]);
       }
     }

@@ -118,7 +118,7 @@ describe('a blob', () => {
 
   it('with a damaged kit gives a typed error, or the transaction that the client signed', async () => {
     const policy = { blobType: 6, feeratePerKw: vector.feeratePerKw } as const;
-    const outcomes = (await fc.sample(damaged(plaintext), 1000)).map((bytes) => {
+    const outcomes = (await fc.sample(damaged(plaintext), { numRuns: 1000 })).map((bytes) => {
       const justice = () => completeJustice(policy, decryptKit(sealed(bytes), txid), breach);
       const result = outcome(justice);
       if (result === 'accepted') expect(justice().toHex()).toBe(vector.justice);

@@ -122,7 +122,7 @@ describe('decodeMessage', () => {
     ['no records', [0xff, 0xff, 0]],
   ])('keeps the extension of a gossip message, which may be %s', async (_, extension) => {
     for (const name of ['channel_announcement', 'node_announcement', 'channel_update'] as const) {
-      const [message] = await fc.sample<MessageOf<typeof name>>(arbitraries[name], 1);
+      const [message] = await fc.sample<MessageOf<typeof name>>(arbitraries[name], { numRuns: 1 });
       const { extension: _without, ...plain } = message!;
       const bytes = join(encodeMessage(plain), extension);
       const decoded = decodeMessage(bytes);
@@ -144,7 +144,7 @@ describe('decodeMessage', () => {
   });
 
   test('takes more than 21 million bitcoin as a limit, but not as an amount', async () => {
-    const [offer] = await fc.sample(arbitraries.open_channel, 1);
+    const [offer] = await fc.sample(arbitraries.open_channel, { numRuns: 1 });
     const limited = { ...offer!, maxHtlcValueInFlightMsat: 2n ** 64n - 1n };
     expect(decodeMessage(encodeMessage(limited))).toEqual(limited);
     const bytes = encodeMessage(limited);
@@ -154,7 +154,7 @@ describe('decodeMessage', () => {
   });
 
   test('refuses commitment numbers beyond 48 bits', async () => {
-    const [reestablish] = await fc.sample(arbitraries.channel_reestablish, 1);
+    const [reestablish] = await fc.sample(arbitraries.channel_reestablish, { numRuns: 1 });
     const bytes = encodeMessage(reestablish!);
     bytes[2 + 32 + 1] = 1;
     expect(() => decodeMessage(bytes)).toThrow(/nextCommitmentNumber: expected a 48-bit/);

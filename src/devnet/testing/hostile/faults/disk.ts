@@ -1,6 +1,8 @@
 /** Flips a bit in the victim's database, and checks that an alarm names it. */
 import { checkTables } from '../../../../adapters/sqlite/background-check.ts';
+import type { FeedEvent } from '../../../../api/contract/feed.ts';
 import { atOnce } from '../../../../common/runtime/slices.ts';
+import type { Database } from '../../../../common/storage/database.ts';
 import { ROW_CHECKS } from '../../../../daemon/doctor/row-checks.ts';
 import { Seeded } from '../../seeded.ts';
 import type { Action } from '../moves.ts';
@@ -11,6 +13,7 @@ import { RECORDS } from './records.ts';
 export class FaultyDisk {
   /** True if the flip has changed only a record. The node's ledger and events may then be wrong, but not its funds. */
   hasDamagedRecord = false;
+  #earlierEvents: readonly FeedEvent[] = [];
   readonly #world: World;
   #flip: Flip | undefined;
 
@@ -19,11 +22,16 @@ export class FaultyDisk {
   }
 
   async flip(move: Action<'flipBit'>): Promise<void> {
-    const { victim, mesh, note, rollback } = this.#world;
+    const { victim, mesh, note, rollback, owners } = this.#world;
     const { database } = victim.self;
     if (this.#flip !== undefined || rollback.hasHappened) return;
+    if (owners.length > 1) {
+      const feed = await victim.ask((api) => api.feed({ after: 0, limit: Number.MAX_SAFE_INTEGER }));
+      this.#earlierEvents = feed?.events ?? [];
+    }
     if (move.isRunning !== true) await mesh.outcome(victim.self.stop());
     const flip = this.#draw(move);
+    const mayBeRenumbered = flip !== undefined && isRowidOfChecksum(database, flip);
     if (flip !== undefined) {
       const { where = '1', columns = [flip.column] } = RECORDS[flip.table] ?? { where: '0' };
       const isRecord = database.get(`SELECT 1 FROM ${flip.table} WHERE ${flip.where} AND ${where}`) !== undefined;
@@ -40,7 +48,17 @@ export class FaultyDisk {
       });
     if (this.#flip === undefined) return;
     note('flipBit');
-    if (move.isRunning !== true && !this.hasDamagedRecord) this.#expectAlarm(this.#flip);
+    if (move.isRunning !== true && !this.hasDamagedRecord && !mayBeRenumbered) this.#expectAlarm(this.#flip);
+  }
+
+  /**
+   * Returns the victim's events as they were before the flip, followed by the later ones. Only its events tell what it has
+   * paid to other whole nodes, and a damaged record can change or hide one.
+   */
+  undamaged(events: readonly FeedEvent[]): readonly FeedEvent[] {
+    if (!this.hasDamagedRecord) return events;
+    const lastId = this.#earlierEvents.at(-1)?.id ?? -1;
+    return [...this.#earlierEvents, ...events.filter(({ id }) => id > lastId)];
   }
 
   /**
@@ -79,6 +97,14 @@ export class FaultyDisk {
     }
     if (!isNamed()) checks.faults.add(`no alarm of ${victim.name} names the flipped bit in ${name}`);
   }
+}
+
+/** The checksum of a table without a key names a rowid. A copy of the database may change that too, so no alarm is due. */
+function isRowidOfChecksum(database: Database, { table, column, where }: Flip): boolean {
+  const sql = `SELECT 1 FROM row_checksums WHERE ${where} AND list IN (SELECT name FROM sqlite_schema)
+    AND NOT EXISTS (SELECT 1 FROM pragma_table_info(list) WHERE pk)
+    AND NOT EXISTS (SELECT 1 FROM pragma_index_list(list) WHERE origin = 'u')`;
+  return table === 'row_checksums' && column === 'k0_u64' && database.get(sql) !== undefined;
 }
 
 /** A damaged checksum is reported under the row that it belongs to, an HTLC under its channel, and a search under its payment. */

@@ -11,6 +11,7 @@ import type { FeedEvent } from '../../../../api/contract/feed.ts';
 import { WALLET } from '../../../../features/accounting/entry.ts';
 import type { Stream } from '../../../../lightning/streams/stream.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
+import { VICTIM } from '../layouts.ts';
 import { isJunk } from '../payments.ts';
 import * as bounds from './bounds.ts';
 import { accountOf, isZeroFee, netMsat, type Evidence, type Loss } from './evidence.ts';
@@ -44,13 +45,14 @@ export class OwnerLosses {
 
   /** Payments, pushes and the outside wallet change what the node should own by this much. */
   get dueSat(): Sat {
-    const { statement, deeds, owner, blocks } = this.#evidence;
+    const { statement, deeds, owner, blocks, faults } = this.#evidence;
     const accounts = new Set(this.#channels.map(({ data }) => accountOf(data)));
     const pushedMsat = netMsat(
       statement.entries.filter(({ account }) => accounts.has(account)),
       'push',
     );
-    const paidMsat = sumOf(statement.events.map((event) => this.#dueMsat(event)));
+    const events = owner.name === VICTIM ? faults.disk.undamaged(statement.events) : statement.events;
+    const paidMsat = sumOf(events.map((event) => this.#dueMsat(event)));
     const funded = [...deeds.commands.outsideFundings].filter(
       ([txid, each]) => each.owner === owner && blocks.find(txid),
     );
