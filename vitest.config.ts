@@ -70,8 +70,8 @@ function projectsOf(name: string, isChosen: Choice, tagsFilter: string[], env: V
     isolate: false,
     // Vite keeps transformed files for the next run, which spares a single test file most of its time.
     fsModuleCache: true,
-    // Simulations make much garbage that dies young. Node.js 26 warns of the loader's `register`, which Node.js 20 needs.
-    execArgv: ['--max-semi-space-size=64', '--disable-warning=DEP0205'],
+    // Simulations make much garbage that dies young.
+    execArgv: ['--max-semi-space-size=64'],
   };
   return Object.entries(ways).flatMap(([way, options]) => {
     const include = testFiles.filter((file) => isChosen(file) && wayOf(file) === way).map(({ path }) => path);

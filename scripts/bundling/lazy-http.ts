@@ -1,7 +1,7 @@
 import type { Plugin } from 'esbuild';
 
 /**
- * Loads `node:http` with `require`. An `import` reads all its exports, and from Node.js 22 on, that of `WebSocket` loads
+ * Loads `node:http` with `require`. An `import` reads all its exports, and that of `WebSocket` loads
  * undici, which takes a tenth of the time of a command.
  */
 export const lazyHttp: Plugin = {

@@ -31,7 +31,11 @@ function evidenceOf(facts: Facts): Evidence {
   };
   return fake({
     isPlayedOut: facts.isPlayedOut,
-    faults: { disk: { hasDamagedRecord: false }, backend: {}, hinderedHeights: new Set() },
+    faults: {
+      disk: { hasDamagedRecord: false, undamaged: (events: unknown) => events },
+      backend: {},
+      hinderedHeights: new Set(),
+    },
     deepestReorg: facts.deepestReorg ?? 0,
     weather,
     payments,

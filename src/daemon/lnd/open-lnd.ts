@@ -71,7 +71,7 @@ export async function openLndPorts(
   };
   try {
     const [grpc, rest] = [await open('grpc'), await open('rest')];
-    // From Node.js 25 on, grpc-js cannot connect by TLS to an IP address.
+    // grpc-js cannot connect by TLS to an IP address.
     const file = { grpc: grpc?.local.replace(/^127\.0\.0\.1:/, 'localhost:'), rest: rest && `https://${rest.local}` };
     writeFileDurably(endpointsPath(dataDir), `${JSON.stringify(file, null, 2)}\n`);
     const endpoints: Endpoints = { grpc: grpc?.remote, rest: rest?.remote, cert: credentials.cert };

@@ -1,6 +1,6 @@
 /** What a program for lnd needs to reach a node. `ln-service` takes it as it is. */
 export interface LndAccess {
-  /** The gRPC port, as `localhost:port`. From Node.js 25 on, grpc-js cannot connect by TLS to an IP address. */
+  /** The gRPC port, as `localhost:port`. grpc-js cannot connect by TLS to an IP address. */
   readonly socket: string;
   /** The URL of the REST API. */
   readonly rest: string;

@@ -18,6 +18,17 @@ export const el = (tag: string, attributes: object, ...children: (Drawn | string
   children: children.filter((child) => child !== false),
 });
 
+const visibleWords = (drawn: Drawn | string): string[] =>
+  typeof drawn === 'string' ? [drawn] : drawn.tag === 'title' ? [] : drawn.children.flatMap(visibleWords);
+
+/** Draws a group. If it has an accessible name, that name must contain its visible text (WCAG 2.5.3). */
+function group(attributes: Readonly<Record<string, unknown>>, ...children: (Drawn | false)[]): Drawn {
+  const drawn = el('g', attributes, ...children);
+  const [name, visible] = [attributes['aria-label'], visibleWords(drawn).join(' ')];
+  if (typeof name !== 'string' || `${name.replaceAll(',', '')} `.includes(`${visible} `)) return drawn;
+  return { ...drawn, attributes: { ...attributes, 'aria-label': `${name}: ${visible}` } };
+}
+
 const STATE_MARKS = ['route', 'taken', 'active', 'visited', 'faded', 'chosen'] as const;
 
 /** A page lights an arrow so. */
@@ -128,8 +139,7 @@ function box(chart: LaidOutChart, view: View, shape: Shape & Box, marks: Marks):
   const title = kind === 'frame' && !isRegion(chart, shape) ? [`− ${state.title}`] : lines;
   const body = kind === 'frame' ? tabOf(view, shape) : shape;
   const tokens = kind === 'frame' ? [] : (marks.tokens?.(id) ?? []);
-  return el(
-    'g',
+  return group(
     {
       class: `node is-${kind} ${marksOf(id, marks)}`.trim(),
       'data-state': state.path.join('.'),
@@ -281,8 +291,7 @@ function arrow(chart: LaidOutChart, view: View, link: LaidOutLink, marks: Marks)
   const causes = lines.at(-1)?.endsWith(MORE) ? [causesOf(reasons).join('\nor '), ''] : [];
   const classes = ['edge', isEverywhere && 'everywhere', look, marks.chosenArrows?.has(link) && 'chosen'];
   const control = marks.arrowControl?.(link);
-  return el(
-    'g',
+  return group(
     { class: classes.filter(Boolean).join(' '), ...control },
     control === undefined && el('title', {}, [...causes, ...new Set(code)].join('\n')),
     ...wire(points),

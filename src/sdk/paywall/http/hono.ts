@@ -1,4 +1,4 @@
-/** Paid routes of Hono 4, of which nothing is imported. */
+/** Paid routes of Hono 4 and 5, of which nothing is imported. */
 import { preflight } from '../admission/answer.ts';
 import { tariffFinder, type PriceOf } from '../prices.ts';
 import { markAdmitted } from './admitted.ts';
@@ -22,17 +22,21 @@ export interface HonoContextLike {
   readonly finalized: boolean;
 }
 
-type Matches = readonly [readonly (readonly [readonly [unknown, { readonly path: string }]])[]];
+type Matches = readonly [
+  readonly (readonly [readonly [unknown, { readonly method: string; readonly path: string }]])[],
+];
 
 /**
- * Hono 5 offers the pattern only through `hono/route`, which an app without Hono could not bundle. So we read the matched
- * routes as that module does, from the request's only property with a symbol as its key.
+ * Hono 5 offers the patterns only through `hono/route`, which an app without Hono could not bundle. So we read the matched
+ * routes as that module does, from the request's only property with a symbol as its key. `use` adds its routes for all
+ * methods, so the first route for one method is the handler's.
  */
 function routePathOf(req: HonoContextLike['req']): string {
   if (req.routePath !== undefined) return req.routePath;
   const [key = ''] = Object.getOwnPropertySymbols(Object.getPrototypeOf(req));
-  const matches = Reflect.get(req, key) as Matches | undefined;
-  return matches?.[0][req.routeIndex ?? 0]?.[0][1].path ?? '*';
+  const [matches = []] = (Reflect.get(req, key) as Matches | undefined) ?? [];
+  const routes = matches.slice(req.routeIndex).map(([[, route]]) => route);
+  return (routes.find(({ method }) => method !== 'ALL') ?? routes.at(-1))?.path ?? '*';
 }
 
 /** Makes a middleware that lets only paid requests go on. */

@@ -140,12 +140,16 @@ function Messages(props: {
               class={`from-${sender} is-${look}`}
               aria-current={ours === at.ours}
               disabled={ours === undefined}
-              aria-label={`${name} from ${harmless(sender === 'ours' ? ends.ourName : ends.theirName, 40)}, ${words}`}
               onClick={() => onEntry(ours ?? at.ours)}
             >
               <span>{ours}</span>
               <span class="wire">
-                <strong>{name}</strong> {words}
+                <strong>{name}</strong>
+                <span class="hidden">
+                  {' '}
+                  from {harmless(sender === 'ours' ? ends.ourName : ends.theirName, 40)},
+                </span>{' '}
+                {words}
               </span>
               <span>{theirs}</span>
             </button>
