@@ -16,6 +16,8 @@ import {
 import { Challenge, Credential, PaymentRequest, Receipt } from '../../../extras/mppx.mjs';
 import { challenge, receipt, request, rootKey, secretKey } from '../../../harness/http402/payment-samples.ts';
 
+/** mppx writes `\uXXXX` for a character that a header cannot hold, as we do, but reads it without the backslash. */
+const asRead = { ...challenge, description: 'A "quote" u2014 for 1 sat, u00fcber Lightning' };
 const preimage = 'ab'.repeat(32);
 
 test('any JSON comes back equal, and is written as mppx writes it', async () => {
@@ -31,7 +33,7 @@ test('any JSON comes back equal, and is written as mppx writes it', async () => 
 describe('a challenge', () => {
   test('of ours is read by mppx, which computes the same id', () => {
     const theirs = Challenge.deserialize(formatPaymentChallenge(challenge));
-    expect(theirs).toMatchObject({ ...challenge, request });
+    expect(theirs).toMatchObject({ ...asRead, request });
     expect(Challenge.verify(theirs, { secretKey })).toBe(true);
   });
 
@@ -68,10 +70,10 @@ describe('a credential', () => {
     });
   });
 
-  test('of mppx is read by ours, with the challenge unchanged', () => {
+  test('of mppx is read by ours, with the challenge as mppx has read it', () => {
     const theirs = Challenge.deserialize(formatPaymentChallenge(challenge));
     const header = Credential.serialize(Credential.from({ challenge: theirs, payload: { preimage }, source: 'did:a' }));
-    expect(parsePaymentCredential(header)).toEqual({ challenge, payload: { preimage }, source: 'did:a' });
+    expect(parsePaymentCredential(header)).toEqual({ challenge: asRead, payload: { preimage }, source: 'did:a' });
     expect(parsePaymentCredential(`Basic YTpi,  payment   ${header.slice('Payment '.length)}== `)).toBeDefined();
   });
 });
