@@ -4,7 +4,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import { encode } from '../../../../protocols/wire/codec.ts';
 import { rawTlvStream, type RawRecord } from '../../../../protocols/wire/tlv.ts';
-import { u64, type Database } from '../../../common/storage/database.ts';
+import { StorageError, u64, type Database } from '../../../common/storage/database.ts';
 import { SkippedRowids } from '../../../common/storage/row-reader.ts';
 import type { Conversion } from '../../rates/rate.ts';
 import { invoiceRecord } from '../receiving/invoice-record.ts';
@@ -248,13 +248,15 @@ export class InvoiceStore {
       );
     } else {
       this.transfers.invoiceChanging(stored);
-      this.#database.run(
+      const { changes } = this.#database.run(
         `UPDATE OR FAIL invoices SET state = ?, preimage = ?, total_msat = ?, deadline_ms = ?, received_msat = ?, paid_ms = ?,
            taken_parts = COALESCE(?, taken_parts), settle_index = ? WHERE payment_hash = ?`,
         ...progress,
         stored.settleIndex,
         data.paymentHash,
       );
+      // A cached invoice was not read from its row, whose key may be damaged. After the failed turn, `get` corrects it.
+      if (changes === 0) throw new StorageError('storage_constraint', "an invoice's row was not found: try again");
     }
     this.#saveParts(stored, partsBefore ?? []);
   }
