@@ -22,6 +22,15 @@ it.each(readdirSync(FOLDER).filter((name) => !(isLight && name.startsWith('moves
   },
 );
 
+it.skipIf(isLight).each(['missing', 'script'])(
+  'takes another UTXO at once to replace a splice, after the rejection %s',
+  async (what) => {
+    const text = readFileSync(`${FOLDER}/missing-utxo-behind-a-splice.json`, 'utf8').replace('missing', what);
+    const { faults, story, effects } = await playLife(sequenceSchema.parse(JSON.parse(text)), {});
+    expect([faults, effects?.reject], story).toEqual([[], 1]);
+  },
+);
+
 it.skipIf(isLight)('has seen each move take effect', () => {
   expect(Object.keys(totals).filter((kind) => totals[kind] === 0)).toEqual([]);
 });

@@ -105,6 +105,11 @@ export class SuspectUtxos {
     return suspects.length === 0 ? job : { ...job, suspects };
   }
 
+  /** Returns true if the sweep has wallet UTXOs, and `review` has not yet blamed any for a sweep of its first claim. */
+  isFirstFailure(sweep: Sweep): boolean {
+    return walletInputsOf(sweep).length > 0 && !this.#byClaim.has(sweep.claimed[0]?.key ?? '');
+  }
+
   /** Returns true if the sweep of a marked job had no other UTXOs than those of an invalid transaction. */
   isLastResort(sweep: Sweep, { suspects = [] }: Job): boolean {
     const inputs = walletInputsOf(sweep);

@@ -301,15 +301,24 @@ export class Sweeper {
     // Stop here if the chain backend is unavailable. The remaining steps depend on which broadcasts were rejected, and
     // without the backend that information may be outdated.
     if (!(await this.#offer(chosen, estimates))) return;
-    if (this.#strategies.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
     const round = roundOf(chosen, estimates);
-    if (await this.#findsWrongUtxo(round, rejectionOf)) this.#next ??= request;
+    // The UTXOs come first, since the strategies take every rejection for the work of a conflicting transaction.
+    const hasSuspect = this.#hasNewSuspect(round) || (await this.#findsWrongUtxo(round, rejectionOf));
+    if (hasSuspect || this.#strategies.review(request, chosen)) this.#next ??= request;
     await freeRefused(this.#book, this.#chain, rejectionOf, round).catch((error: unknown) =>
       this.#logger.warn({ err: error }, 'the UTXOs of rejected transactions stay locked until the next round'),
     );
     await this.#fundingBumper?.pay(fundingBumps, height, estimates, () => this.#isStopped);
     this.#alarms.settle();
+  }
+
+  /** Returns true if a CPFP transaction is invalid, and none of its earlier attempts was. */
+  #hasNewSuspect({ parents }: Round): boolean {
+    return [...parents.keys()].some((key) => {
+      const [cpfp, rejection] = [this.#book.takerOf(key), this.#broadcaster.rejectionOf(key)];
+      return cpfp && rejection && failsScript(rejection.reason) && this.#planner.suspects.isFirstFailure(cpfp);
+    });
   }
 
   async #findsWrongUtxo(round: Round, rejectionOf: RejectionOf): Promise<boolean> {
