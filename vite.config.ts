@@ -47,6 +47,8 @@ export default defineConfig(({ mode }) => ({
     reportCompressedSize: false,
     rollupOptions: {
       ...(mode === 'demo' && { input: ['checkout', 'shop', 'radio'].map((name) => `src/web/demo/${name}.html`) }),
+      // A slow machine would otherwise print a profile of the build on a user's first run.
+      checks: { bundlerTimings: false },
       onwarn(warning, warn) {
         // Comments of zod that the bundler cannot use change nothing in the result.
         if (warning.code !== 'INVALID_ANNOTATION') warn(warning);

@@ -43,6 +43,8 @@ export default defineConfig({
       cssFileName: 'viewer',
     },
     rollupOptions: {
+      // This warning depends on the speed of the machine, so it must not fail the build.
+      checks: { bundlerTimings: false },
       // A warning may mean that a module of Node.js has got into the page. Comments of zod change nothing in the result.
       onwarn({ code, message }) {
         if (code !== 'INVALID_ANNOTATION' && code !== 'CIRCULAR_DEPENDENCY') throw new Error(message);
