@@ -22,21 +22,31 @@ export interface HonoContextLike {
   readonly finalized: boolean;
 }
 
-type Matches = readonly [
-  readonly (readonly [readonly [unknown, { readonly method: string; readonly path: string }]])[],
-];
+/** A request may pass several paywalls, which share the route indexes that it has had. */
+const INDEXES = new WeakMap<object, number[]>();
+
+type Matches = readonly [readonly (readonly [readonly [unknown, { readonly path: string }]])[]];
 
 /**
+ * Returns a function that names the pattern of the last handler that has run.
+ *
  * Hono 5 offers the patterns only through `hono/route`, which an app without Hono could not bundle. So we read the matched
- * routes as that module does, from the request's only property with a symbol as its key. `use` adds its routes for all
- * methods, so the first route for one method is the handler's.
+ * routes as that module does, from the request's only property with a symbol as its key. Hono 5 also resets the route's
+ * index when `next` returns, so we note the highest index.
  */
-function routePathOf(req: HonoContextLike['req']): string {
-  if (req.routePath !== undefined) return req.routePath;
+function followRoute(req: HonoContextLike['req']): () => string {
+  if (req.routePath !== undefined) return () => req.routePath ?? '*';
   const [key = ''] = Object.getOwnPropertySymbols(Object.getPrototypeOf(req));
   const [matches = []] = (Reflect.get(req, key) as Matches | undefined) ?? [];
-  const routes = matches.slice(req.routeIndex).map(([[, route]]) => route);
-  return (routes.find(({ method }) => method !== 'ALL') ?? routes.at(-1))?.path ?? '*';
+  const indexes = INDEXES.get(req) ?? [req.routeIndex ?? 0];
+  INDEXES.set(req, indexes);
+  Object.defineProperty(req, 'routeIndex', {
+    get: () => indexes.at(-1),
+    set(index: number) {
+      indexes.push(index);
+    },
+  });
+  return () => matches[Math.max(...indexes)]?.[0][1].path ?? '*';
 }
 
 /** Makes a middleware that lets only paid requests go on. */
@@ -50,8 +60,8 @@ export function paidHono<Context extends HonoContextLike>(
     const { raw } = req;
     // Earlier middleware, such as that for CORS, has put its headers here.
     const own = (): Headers => context.res.headers;
-    // Once the handler has run, this is its pattern.
-    const route = (): string => `${raw.method} ${routePathOf(req)}`;
+    const pattern = followRoute(req);
+    const route = (): string => `${raw.method} ${pattern()}`;
     const response =
       raw.method === 'OPTIONS'
         ? responseOf(preflight, own())

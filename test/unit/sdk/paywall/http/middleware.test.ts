@@ -260,3 +260,16 @@ describe('a handler for `Request`', () => {
     expect(clientAddressOf(new Request('http://localhost/'), context)).toBe(address);
   });
 });
+
+it('books a sale in Hono under the pattern of the handler that has answered, whatever else matches', async () => {
+  const app = new Hono()
+    .use(shop.pay.hono({ msat: 250n }))
+    .get('/api/*', (_c, next) => next())
+    .all('/api/any/:id', (c) => c.text('any'))
+    .get('/api/one/:id', shop.pay.hono({ msat: 250n }), (c) => c.text('one'))
+    .get('/*', (c) => c.text('fallback'));
+  const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
+  const ask = await customer(await listen((request, response) => void listener(request, response)), '/api/any/1');
+  for (const path of ['any', 'one']) expect(await (await ask(`/api/${path}/1`)).text()).toBe(path);
+  expect(await sales()).toEqual({ 'GET /api/any/:id': 250n, 'GET /api/one/:id': 250n });
+});
