@@ -23,6 +23,8 @@ export class SweepBook {
   readonly #sweeps = new Map<string, Sweep>();
   /** Maps the `outpointKey` of each claimed output to the active sweep that spends the output. */
   readonly #takers = new Map<string, Sweep>();
+  /** Like `#takers`, but has the txids of all sweeps of an output, also of those that have ended. */
+  readonly #txidsByClaim = new Map<string, Set<string>>();
   /**
    * The txids of the suspended sweeps. A sweep is suspended when it is not in the mempool and we have freed its wallet
    * UTXOs for other transactions. `active()` still returns suspended sweeps.
@@ -88,7 +90,7 @@ export class SweepBook {
 
   /** Like `takerOf`, but also finds a sweep that ended in the last `ENDED_BLOCKS` blocks. */
   hasSweepOf(key: string): boolean {
-    return [...this.#sweeps.values()].some(({ claimed }) => claimed.some((each) => each.key === key));
+    return this.#txidsByClaim.has(key);
   }
 
   /** Builds a sweep, records it and removes `replaced`, all atomically. Errors from `build` propagate. */
@@ -259,12 +261,19 @@ export class SweepBook {
 
   #remember(sweep: Sweep): void {
     this.#sweeps.set(sweep.txid, sweep);
-    if (sweep.endedHeight === undefined) for (const { key } of sweep.claimed) this.#takers.set(key, sweep);
+    for (const { key } of sweep.claimed) {
+      this.#txidsByClaim.set(key, (this.#txidsByClaim.get(key) ?? new Set<string>()).add(sweep.txid));
+      if (sweep.endedHeight === undefined) this.#takers.set(key, sweep);
+    }
   }
 
   #forget(sweep: Sweep): void {
     this.#sweeps.delete(sweep.txid);
     this.#suspended.delete(sweep.txid);
-    for (const { key } of sweep.claimed) if (this.#takers.get(key)?.txid === sweep.txid) this.#takers.delete(key);
+    for (const { key } of sweep.claimed) {
+      const txids = this.#txidsByClaim.get(key);
+      if (txids?.delete(sweep.txid) === true && txids.size === 0) this.#txidsByClaim.delete(key);
+      if (this.#takers.get(key)?.txid === sweep.txid) this.#takers.delete(key);
+    }
   }
 }

@@ -107,8 +107,9 @@ describe('a sweep', () => {
       undefined,
       [[sweep.txid]],
     ]);
+    expect([book.hasSweepOf(keyOf(1)), book.hasSweepOf(keyOf(3))]).toEqual([true, false]);
     settle([], 106);
-    expect(stateOf(book)).toBe('gone');
+    expect([stateOf(book), book.hasSweepOf(keyOf(1))]).toEqual(['gone', false]);
   });
 
   it.each([
@@ -127,6 +128,7 @@ describe('a sweep', () => {
     settle([], 100);
     book.make(newer, undefined, () => newer);
     for (const height of [101, 106]) settle([1, 2], height);
+    expect([book.hasSweepOf(keyOf(1)), book.hasSweepOf(keyOf(2))]).toEqual([true, false]);
     expect([book.active().length, book.takerOf(keyOf(1))?.txid, wallet.abandonUnlessSpent.mock.calls]).toEqual([
       1,
       newer.txid,
