@@ -16,7 +16,7 @@ import { damagedError } from '../errors.ts';
 import { hasTable } from '../last-commit.ts';
 import { isUpToDate } from '../migrations.ts';
 import { correct, isReported } from './correct-row.ts';
-import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, triggerNameOf, type ChecksumRules } from './covered-table.ts';
+import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, type ChecksumRules } from './covered-table.ts';
 import { causeOf, ENTRY_ID, findDamage, findSuspects, orphansOf, suspectsAt } from './find-damage.ts';
 import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
 
@@ -140,13 +140,13 @@ export class ChecksummedDatabase implements Database {
     const present = namesOf(inner, "SELECT name FROM sqlite_schema WHERE type = 'table'").filter(
       (name) => name in rules,
     );
-    const wanted = new Set(present.map((name) => triggerNameOf(name, rules[name] ?? {})));
-    const triggers = triggersOf(inner);
-    if (triggers.length === 4 * wanted.size && triggers.filter((name) => wanted.has(name)).length === wanted.size)
-      return;
-    this.#checkBeforeLoss();
-    const tables = (this.#tables = new CoveredTables(inner, rules));
+    const tables = new CoveredTables(inner, rules);
     const script = present.map((name) => tables.get(name).script).join('');
+    // The texts are compared, since another version may have given other triggers the same names.
+    const triggers = triggersOf(inner, 'sql');
+    if (triggers.length === 4 * present.length && triggers.every((sql) => script.includes(sql))) return;
+    this.#checkBeforeLoss();
+    this.#tables = tables;
     inner.transaction(() => {
       dropChecksums(inner);
       inner.execute(CHECKSUM_TABLES + script);

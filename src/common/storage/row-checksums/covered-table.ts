@@ -43,7 +43,7 @@ export const IS_NOTED = `(list, k0_u64, k1_u64, k2_u64) IN (SELECT list || suffi
 const KEY_PLACES = [0, 1, 2] as const;
 
 /** The name changes with the rule, so that a node never judges old checksums by a new rule. */
-export const triggerNameOf = (table: string, rule: ChecksumRule): string =>
+const triggerNameOf = (table: string, rule: ChecksumRule): string =>
   `${TRIGGER_PREFIX}${table}_${crcOf(JSON.stringify(rule)) >>> 0}`;
 
 /** The SQL of this class calls the table `t`, and a row of `row_checksums` or `changed_rows` `c`. */

@@ -113,6 +113,18 @@ describe('one flipped bit', () => {
     ]);
   });
 
+  it('is corrected by the triggers of this version in a database that has those of an earlier one', () => {
+    const { file } = filled();
+    const { name } = file.get<{ name: string }>("SELECT name FROM sqlite_schema WHERE name GLOB '*utxos*_missing'")!;
+    file.execute(`DROP TRIGGER ${name}; CREATE TRIGGER ${name} BEFORE INSERT ON utxos WHEN 0 BEGIN SELECT 1; END;`);
+    const { database } = opened(file);
+    const version = file.get('PRAGMA schema_version');
+    opened(file);
+    expect(file.get('PRAGMA schema_version')).toEqual(version);
+    flip(file, 'utxos', 'place', '4', "txid = 'aa'");
+    expect(() => database.run("INSERT INTO utxos VALUES ('aa', 0, 1, NULL, NULL)")).toThrow('its row was damaged');
+  });
+
   it.each([
     ['a delete leaves its checksum behind', "DELETE FROM utxos WHERE txid = 'aa'"],
     ['an update gives it a second checksum', "UPDATE utxos SET note = 'new' WHERE txid = 'aa'"],
