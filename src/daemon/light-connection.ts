@@ -9,6 +9,7 @@ import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { LightChain } from '../bitcoin/light/light-chain.ts';
 import { BITCOIN_NETWORKS, signetOf, type BitcoinNetwork } from '../bitcoin/light/networks.ts';
+import type { PeerPoolOptions } from '../bitcoin/light/peer-pool.ts';
 import { isCheckable } from '../bitcoin/light/signet.ts';
 import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Logger } from '../common/logging.ts';
@@ -23,14 +24,14 @@ const LOOK_INTERVAL_MS = 3_000;
 const MAX_UNREAD_BLOCKS = 3;
 
 /** The file holds nothing that the Bitcoin peers cannot send again, so a damaged one is begun anew. */
-function openHeaders(path: string, logger: Logger): Database {
+function openHeaders(path: string, logger: Logger): { database: Database; wasReplaced: boolean } {
   try {
-    return openDatabase({ path });
+    return { database: openDatabase({ path }), wasReplaced: false };
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'storage_damaged') throw error;
     logger.warn(`${path} is damaged, so the node fetches the block headers again: check the disk`);
     for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true });
-    return openDatabase({ path });
+    return { database: openDatabase({ path }), wasReplaced: true };
   }
 }
 
@@ -56,8 +57,8 @@ export function connectLightChain(
 ): ChainConnection {
   const log = logger.child({ component: 'chain' });
   const network = networkOf(config);
-  const database = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
-  const chain = new LightChain({
+  const { database, wasReplaced } = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
+  const options: PeerPoolOptions = {
     network,
     database,
     transport: new TcpBitcoinTransport(dialer),
@@ -67,7 +68,8 @@ export function connectLightChain(
     peers: config.chain.peers.flatMap((text) => fromHostPort(text) ?? []),
     // An attacker must not make the node dial into its own network.
     mayDial: (host) => (isIP(host) === 0 ? dialer.hasTor : isPublicAddress(host)),
-  });
+  };
+  const chain = new LightChain(options, wasReplaced);
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
   const look = (each: () => void): void => {
