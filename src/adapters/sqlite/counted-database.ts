@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { Gate, GateClosedError } from '../../common/runtime/gate.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { toStorageError } from '../../common/storage/errors.ts';
-import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
+import { hasHadFunds, lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
 import { RecordingDatabase } from '../../common/storage/recording-database.ts';
-import { CommitFile, writeCommitFile } from './commit-file.ts';
+import { CommitFile, readCommitFile, writeCommitFile, type NotedCommit } from './commit-file.ts';
 
 /**
  * Wraps a node's database. The wrapper assigns a number to each commit, and keeps the `is_running` flag set until
@@ -18,6 +18,8 @@ import { CommitFile, writeCommitFile } from './commit-file.ts';
 export class CountedDatabase extends RecordingDatabase {
   readonly gate: Gate = new Gate();
   readonly #file: CommitFile;
+  /** What the commit file said of another database, whose place this one has taken. */
+  readonly #displaced: NotedCommit | undefined;
   readonly #onFailure: (error: unknown) => void;
   #number: number;
   #failure: StorageError | undefined;
@@ -29,6 +31,8 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
+    const noted = readCommitFile(inner.path);
+    this.#displaced = noted?.databaseId === databaseId ? undefined : noted;
     // The database id is stored both in the database and in a separate commit file. If the id is new, write it to the
     // commit file first. In the opposite order, a crash between the two writes would leave the id only in the database.
     // The next startup would then mistake the database for a copy from another data folder.
@@ -65,12 +69,18 @@ export class CountedDatabase extends RecordingDatabase {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    let restored: NotedCommit | undefined;
     try {
-      if (this.#failure === undefined && !this.inTransaction) this.run('UPDATE last_commit SET is_running = 0');
+      if (this.#failure !== undefined || this.inTransaction) return;
+      this.run('UPDATE last_commit SET is_running = 0');
+      // A start without the database creates an empty one, and is then refused. The owner may put an old copy back next,
+      // which only the earlier commit file reveals.
+      if (this.#displaced !== undefined && !hasHadFunds(this.inner)) restored = this.#displaced;
     } finally {
       this.inner.close();
       this.#file.close();
     }
+    if (restored !== undefined) writeCommitFile(this.path, restored);
   }
 
   protected kept(): [] {

@@ -4,12 +4,12 @@ import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
 import { atOnce } from '../../common/runtime/slices.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { AFTER_DAMAGE, damagedError } from '../../common/storage/errors.ts';
-import { hasTable, lastCommitOf } from '../../common/storage/last-commit.ts';
+import { hasHadFunds, hasTable, lastCommitOf, type LastCommit } from '../../common/storage/last-commit.ts';
 import { CoveredTables, type ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
 import { findSuspects } from '../../common/storage/row-checksums/find-damage.ts';
 import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
 import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
-import { commitPathOf, readCommitFile } from './commit-file.ts';
+import { commitPathOf, readCommitFile, type NotedCommit } from './commit-file.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { CountedDatabase } from './counted-database.ts';
 import { inspectFile, openCheckedFile } from './database-file.ts';
@@ -80,9 +80,7 @@ export function openNodeDatabase(path: string, pageBytes: number, rules: Checksu
  */
 export function takeDatabase(database: Database, nodeId: string, onFailure: (error: unknown) => void): CountedDatabase {
   const owner = lastCommitOf(database)?.node_id ?? nodeId;
-  const hasRows = (table: string): boolean =>
-    hasTable(database, table) && database.get(`SELECT 1 FROM ${table}`) !== undefined;
-  if (owner !== nodeId && ['channels', 'wallet_transactions'].some(hasRows)) throw ofAnotherNode(database.path, owner);
+  if (owner !== nodeId && hasHadFunds(database)) throw ofAnotherNode(database.path, owner);
   return new CountedDatabase(database, nodeId, onFailure);
 }
 
@@ -112,13 +110,18 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
     if (last.is_running === 0 || hasLog || existsSync(commitPathOf(path))) return 'suspect';
     throw behind(path, 'it was copied from a running node without its write-ahead log');
   }
-  if (last.number < noted.number)
-    throw behind(path, `its last commit is number ${last.number}, but the node had reached ${noted.number}`);
+  requireLastCommit(path, last, noted);
   // The number of the last commit is stored twice: in the database (`last`), and in a separate commit file (`noted`).
   // After a crash, the commit file may lag behind the database. After a clean shutdown, we trust the database only if
   // the two numbers match.
   if (last.is_running === 0) return last.number > noted.number ? 'unconfirmed' : undefined;
   return isAsStamped(commitPathOf(path)) ? 'crashed' : 'unconfirmed';
+}
+
+/** Throws `StorageError` if the commit file shows that the database is an earlier copy. */
+export function requireLastCommit(path: string, last: LastCommit | undefined, noted: NotedCommit | undefined): void {
+  if (last !== undefined && noted?.databaseId === last.database_id && last.number < noted.number)
+    throw behind(path, `its last commit is number ${last.number}, but the node had reached ${noted.number}`);
 }
 
 const behind = (path: string, how: string): StorageError =>

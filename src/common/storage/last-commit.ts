@@ -33,6 +33,12 @@ export interface LastCommit {
 export const hasTable = (database: Database, name: string): boolean =>
   database.get("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?", name) !== undefined;
 
+/** Returns true if the database has ever had a channel or an on-chain transaction. */
+export const hasHadFunds = (database: Database): boolean =>
+  ['channels', 'wallet_transactions'].some(
+    (table) => hasTable(database, table) && database.get(`SELECT 1 FROM ${table}`) !== undefined,
+  );
+
 export const migrateLastCommit = (database: Database): void => database.migrate('last commit', lastCommitMigrations);
 
 /** Returns the `last_commit` row. Returns undefined if the database is new or predates that table. */

@@ -1,12 +1,15 @@
 /** Checks a data folder's whole database for `runnel doctor --data`. It only reads the database, so the node may be running. */
 import { join, resolve } from 'node:path';
 import { checkTables } from '../../adapters/sqlite/background-check.ts';
+import { readCommitFile } from '../../adapters/sqlite/commit-file.ts';
 import { ConnectedDatabase } from '../../adapters/sqlite/connected-database.ts';
 import { openCheckedFile } from '../../adapters/sqlite/database-file.ts';
+import { requireLastCommit } from '../../adapters/sqlite/node-database.ts';
 import { damageOf } from '../../adapters/sqlite/repair.ts';
 import { atOnce } from '../../common/runtime/slices.ts';
 import { acceptedNameOf, onDamagedRow, reportDamage, type DamagedRow } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
+import { lastCommitOf } from '../../common/storage/last-commit.ts';
 import { isUpToDate } from '../../common/storage/migrations.ts';
 import { isReported } from '../../common/storage/row-checksums/correct-row.ts';
 import { CoveredTables } from '../../common/storage/row-checksums/covered-table.ts';
@@ -40,7 +43,10 @@ export async function checkDatabase(dataDir: string, onProgress: OnProgress, acc
   const path = resolve(join(dataDir, DATABASE_FILE));
   let database: Database | undefined;
   try {
+    // A running node notes each commit after it has made it, so the commit file is read first.
+    const noted = readCommitFile(path);
     database = new ConnectedDatabase(openCheckedFile(path, true, undefined), path, true);
+    requireLastCommit(path, lastCommitOf(database), noted);
     const accept = accepts ? (names: readonly string[]): void => addAcceptedDamage(dataDir, names) : undefined;
     return findingsOf(database, onProgress, { accepted: readAcceptedDamage(dataDir), accept });
   } catch (error) {

@@ -1,9 +1,10 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { archiveFilesIn } from '../../../src/adapters/files/archive-files.ts';
 import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
+import { openNodeDatabase, takeDatabase } from '../../../src/adapters/sqlite/node-database.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import { readAcceptedDamage } from '../../../src/daemon/doctor/accepted-damage.ts';
 import { NODE_MIGRATIONS } from '../../../src/features/all/node.ts';
@@ -58,6 +59,20 @@ it('continues after a file that cannot be read', async () => {
   expect((await runnel('doctor', '--data')).stdout).toMatch(
     /2026-01.jsonl.gz cannot be read.*\n.*2026-03.jsonl.gz has/,
   );
+});
+
+it('fails for a database that the node would refuse as an earlier copy', async () => {
+  const path = join(dataDir, 'runnel.db');
+  const run = () => takeDatabase(openNodeDatabase(path, 1_024).database, 'id', () => {}).close();
+  run();
+  copyFileSync(path, `${path}.old`);
+  run();
+  expect((await runnel('doctor', '--data')).status).toBe(0);
+  copyFileSync(`${path}.old`, path);
+  expect(await runnel('doctor', '--data')).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/FAILED.*lacks its last changes/),
+  });
 });
 
 it('names a folder that is missing, and a node that is on another machine', async () => {

@@ -83,6 +83,34 @@ it('neither refuses nor doubts a database whose first start could not write `las
   expect(new UnverifiedStore(open()).all().size).toBe(0);
 });
 
+describe('a start without the database', () => {
+  /** Returns the path of an old copy of the database that it has removed. */
+  function loseDatabase() {
+    const first = open();
+    first.execute('CREATE TABLE channels (id INTEGER) STRICT');
+    first.close();
+    copyFileSync(path, `${path}.old`);
+    open().close();
+    rmSync(path);
+    return `${path}.old`;
+  }
+
+  it('leaves `last-commit` as it was, so that an old copy is still refused', () => {
+    const old = loseDatabase();
+    for (const _ of [1, 2]) open().close();
+    copyFileSync(old, path);
+    expect(open).toThrow('lacks its last changes');
+  });
+
+  it('takes `last-commit` over once it has restored a channel', () => {
+    loseDatabase();
+    const restored = open();
+    restored.execute('CREATE TABLE channels (id INTEGER) STRICT; INSERT INTO channels VALUES (1)');
+    restored.close();
+    expect(new UnverifiedStore(open()).all().size).toBe(0);
+  });
+});
+
 it('takes a gap among the migrations for damage, and not for a newer version', () => {
   const database = open();
   const migrations = ['first', 'second'].map((name) => ({ name, sql: 'SELECT 1' }));
