@@ -44,8 +44,6 @@ export class AddressBook {
     safeRange([], gapOfChain(0, RESTORE_GAP)),
     safeRange([], gapOfChain(1, RESTORE_GAP)),
   ];
-  /** The watched scripts of each BIP84 chain, by address index. The `watched` method adds new scripts to this cache. */
-  readonly #scripts: [Uint8Array[], Uint8Array[]] = [[], []];
 
   /** `gapLimit` is the number of addresses that we watch beyond the last used address (BIP44). */
   constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
@@ -120,18 +118,12 @@ export class AddressBook {
     return gap > RESTORE_GAP ? gap : undefined;
   }
 
-  /** Returns the scripts of all watched addresses. Scripts are cached, so each is read from the database only once. */
   watched(): Uint8Array[] {
-    for (const chain of [0, 1] as const) {
-      const known = this.#scripts[chain];
-      for (const script of this.#store.scriptsFrom(chain, known.length)) known.push(script);
-    }
-    return this.#scripts[0].concat(this.#scripts[1]);
+    return this.#store.scripts();
   }
 
   pathOf(script: Uint8Array): AddressPath | undefined {
-    // All our scripts are P2WPKH, so check the script type first. For most outputs in a block, this avoids a database
-    // query.
+    // All our scripts are P2WPKH, so most outputs in a block need no lookup.
     return script.length === 22 && script[0] === 0 ? this.#store.pathOf(script) : undefined;
   }
 

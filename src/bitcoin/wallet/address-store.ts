@@ -1,3 +1,4 @@
+import { hexOf } from '../../../protocols/hex.ts';
 import { reportDamage } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { plainRows } from '../../common/storage/row-reader.ts';
@@ -6,13 +7,28 @@ import type { AddressPath } from '../keys/signer-api.ts';
 const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
 const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
 
+interface ScriptRow {
+  readonly script: Uint8Array;
+  readonly chain: 0 | 1;
+  readonly address_index: number;
+}
+
 /** Stores which addresses are watched and which were given out. The rules for choosing them are in `AddressBook`. */
 export class AddressStore {
   readonly #database: Database;
+  /**
+   * The watched scripts stay in memory from the start, which has verified their rows. If a bit of a script flipped later,
+   * the wallet would miss a deposit for good, since no block is read twice. A rollback may leave further scripts here,
+   * which does no harm: they come from the seed.
+   */
+  readonly #paths = new Map<string, AddressPath>();
+  readonly #scripts = [new Map<number, Uint8Array>(), new Map<number, Uint8Array>()] as const;
 
   /** The database must already contain the wallet's tables, which `WalletStore` creates. */
   constructor(database: Database) {
     this.#database = database;
+    const rows = database.all<ScriptRow>('SELECT * FROM wallet_scripts ORDER BY chain, address_index');
+    for (const { script, chain, address_index: index } of rows) this.#remember(script, { chain, index });
   }
 
   /** Returns the index of the next address to give out on `chain` (0 for receiving addresses, 1 for change). */
@@ -64,10 +80,9 @@ export class AddressStore {
     return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
   }
 
-  /** Returns the watched scripts on `chain` whose address index is `index` or higher. */
-  scriptsFrom(chain: 0 | 1, index: number): Uint8Array[] {
-    const sql = 'SELECT script FROM wallet_scripts WHERE chain = ? AND address_index >= ? ORDER BY address_index';
-    return this.#database.all<{ script: Uint8Array }>(sql, chain, index).map(({ script }) => script);
+  /** Returns the watched scripts. */
+  scripts(): Uint8Array[] {
+    return this.#scripts.flatMap((scripts) => [...scripts.values()]);
   }
 
   watch(script: Uint8Array, { chain, index }: AddressPath): void {
@@ -78,22 +93,16 @@ export class AddressStore {
       chain,
       index,
     );
+    this.#remember(script, { chain, index });
   }
 
   /** Returns the derivation path of `script`, or undefined if the script is not ours. */
   pathOf(script: Uint8Array): AddressPath | undefined {
-    return this.#database.get<{ chain: 0 | 1; index: number }>(
-      'SELECT chain, address_index AS "index" FROM wallet_scripts WHERE script = ?',
-      script,
-    );
+    return this.#paths.get(hexOf(script));
   }
 
   scriptAt({ chain, index }: AddressPath): Uint8Array | undefined {
-    return this.#database.get<{ script: Uint8Array }>(
-      'SELECT script FROM wallet_scripts WHERE chain = ? AND address_index = ?',
-      chain,
-      index,
-    )?.script;
+    return this.#scripts[chain]?.get(index);
   }
 
   /** Returns the index of the change address set aside for funds from closed channels, if there is one. */
@@ -124,6 +133,12 @@ export class AddressStore {
     if ((known?.chain === chain && known.index === index) || index >= this.watchedCount(chain)) return;
     reportDamage(this.#database, ['wallet_scripts', chain, index], 'it does not match the seed', true);
     this.watch(script, path);
+  }
+
+  #remember(script: Uint8Array, path: AddressPath): void {
+    this.#paths.set(hexOf(script), path);
+    // A damaged row may name neither chain.
+    this.#scripts[path.chain]?.set(path.index, script);
   }
 
   /** A damaged index counts as absent. At worst, the wallet then gives out an address again. */
