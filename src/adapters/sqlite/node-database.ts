@@ -47,22 +47,8 @@ export interface OpenedDatabase {
 export function openNodeDatabase(path: string, pageBytes: number, rules: ChecksumRules = {}): OpenedDatabase {
   undoHalfAdoption(path);
   const hasLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
-  const { doubt, damage } =
-    inspectFile(path, false, (connection) => {
-      const file = new ConnectedDatabase(connection, path, true);
-      const tables = new CoveredTables(file, rules);
-      // A flipped bit in a large table may have broken its order or an index, which only a copy repairs.
-      const isSound = (): boolean => isLiveSound(file) && atOnce(findSuspects(file, tables, false)).length === 0;
-      const found = {
-        doubt: doubtOf(file, hasLog),
-        damage: needsWholeCheck(file, 'integrity_check', isSound) ? damageOf(file) : undefined,
-      };
-      if (found.damage === undefined) return found;
-      if (saltOf(file) !== 0) throw damagedError(path, found.damage.finding);
-      copySoundParts(file, found.damage, tables);
-      return found;
-    }) ?? {};
-  const repaired = damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;
+  const doubt = inspectFile(path, false, (file) => doubtOf(new ConnectedDatabase(file, path, true), hasLog));
+  const repaired = repairFile(path, rules, isLiveSound);
   const database = new ConnectedDatabase(openCheckedFile(path, false, pageBytes), path, false, noteDamage);
   try {
     recover(database);
@@ -72,6 +58,30 @@ export function openNodeDatabase(path: string, pageBytes: number, rules: Checksu
     database.close();
     throw error;
   }
+}
+
+/**
+ * Replaces a damaged file with a repaired copy, and then describes the damage. Throws `StorageError` if it cannot be
+ * repaired. `looksSound` is a quick check for the tables that are too large for a whole one.
+ */
+export function repairFile(
+  path: string,
+  rules: ChecksumRules,
+  looksSound: (file: Database) => boolean = () => true,
+): string | undefined {
+  undoHalfAdoption(path);
+  const damage = inspectFile(path, false, (connection) => {
+    const file = new ConnectedDatabase(connection, path, true);
+    const tables = new CoveredTables(file, rules);
+    // A flipped bit in a large table may have broken its order or an index, which only a copy repairs.
+    const isSound = (): boolean => looksSound(file) && atOnce(findSuspects(file, tables, false)).length === 0;
+    const found = needsWholeCheck(file, 'integrity_check', isSound) ? damageOf(file) : undefined;
+    if (found === undefined) return undefined;
+    if (saltOf(file) !== 0) throw damagedError(path, found.finding);
+    copySoundParts(file, found, tables);
+    return found;
+  });
+  return damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;
 }
 
 /**

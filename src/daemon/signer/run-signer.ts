@@ -1,7 +1,7 @@
 /** Runs a validating signer on its data folder, with its own bitcoind. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync, statfsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { fromHostPort, toHostPort, type NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
@@ -9,6 +9,7 @@ import { backupFileIn } from '../../adapters/files/backup-file.ts';
 import { lockDataFolder } from '../../adapters/files/lock.ts';
 import { readCommitFile } from '../../adapters/sqlite/commit-file.ts';
 import { CountedDatabase } from '../../adapters/sqlite/counted-database.ts';
+import { repairFile } from '../../adapters/sqlite/node-database.ts';
 import { openDatabase } from '../../adapters/sqlite/sqlite-database.ts';
 import { TcpTowerTransport } from '../../adapters/tcp/tower-transport.ts';
 import { CHAIN_HASHES } from '../../bitcoin/chain/chain-hashes.ts';
@@ -21,6 +22,7 @@ import { systemClock as clock } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { lastCommitOf } from '../../common/storage/last-commit.ts';
 import { pairingOf, staticKeyOf } from '../../features/signer/pairing.ts';
+import { SIGNER_CHECKSUMS } from '../../features/signer/schema.ts';
 import { serveSigner } from '../../features/signer/server.ts';
 import { ValidatingSigner } from '../../features/signer/validating-signer.ts';
 import { connectChain } from '../chain-connection.ts';
@@ -48,7 +50,9 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
   signal.addEventListener('abort', () => ended.resolve());
   const release: (() => unknown)[] = [lockDataFolder(folder).release];
   try {
-    const database = openStorage(join(folder, SIGNER_DATABASE_FILE), hexOf(keys.node.nodeId), ended.reject);
+    const path = resolve(folder, SIGNER_DATABASE_FILE);
+    const repaired = repairFile(path, SIGNER_CHECKSUMS);
+    const database = openStorage(path, hexOf(keys.node.nodeId), ended.reject);
     release.push(() => database.close());
     // The owner may have changed the descriptor.
     writePairing(folder, pairingOf(seed, network, descriptor));
@@ -72,6 +76,8 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
       recovery:
         rescanFrom === undefined ? undefined : { backup: backupFileIn(folder).read(), scanFromHeight: rescanFrom },
     });
+    if (repaired !== undefined)
+      signer.alarms.raise('storage_repaired', 'database', { message: `the database was repaired: ${repaired}` });
     const chainAlarms = new ChainAlarms(signer.alarms, 'signer');
     release.push(() => signer.stop());
     const serve = async (): Promise<void> => {

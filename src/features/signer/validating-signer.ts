@@ -406,7 +406,7 @@ export class ValidatingSigner {
         reset: () => store.reset(),
       },
       others: [this.feed],
-      beforeReset: (error) => database.checkAfter(error),
+      beforeReset: (error) => database.checkAfter(error, onFatal),
       onDiscarded: (error) => {
         logger.error({ err: error }, 'a turn was discarded: nothing was written or signed');
         this.#restore(channels.takeReloaded());
