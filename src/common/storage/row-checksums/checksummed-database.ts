@@ -109,7 +109,9 @@ export class ChecksummedDatabase implements Database {
         const changed = this.#changed();
         suspects = [
           ...changed.damaged.map(({ id }) => id).filter((id) => !this.#uncorrected.has(id)),
-          ...[...new Set([...this.#missed, ...changed.withoutEntry])].flatMap((name) => this.#orphansOf(name)),
+          ...[...this.#missed].flatMap((name) => this.#orphansOf(name)),
+          // Only damage leaves a row without its entry, so the lazy rows are worth a search then.
+          ...[...new Set(changed.withoutEntry)].flatMap((name) => this.#orphansOf(name, true)),
         ];
         if (suspects.length > 0)
           throw new StorageError('storage_constraint', 'a write was undone, since its row was damaged: try again');
@@ -173,15 +175,13 @@ export class ChecksummedDatabase implements Database {
    * After a discarded turn, the node reloads its rows and acts on them. A damaged row may also be why the turn failed.
    * `onBroken` stops a node rather than let it act on a wrong value that its next start can correct.
    */
-  checkAfter(error: unknown, onBroken?: (error: StorageError) => void): void {
+  checkAfter(error: unknown, onBroken: (error: StorageError) => void): void {
     if (error instanceof StorageError && error.endsTransaction) return;
     const suspects = atOnce(findSuspects(this, this.#tables, false));
     this.#repair(suspects);
     const { broken } = this.#tables;
     if (broken !== undefined && suspects.length > 0)
-      onBroken?.(
-        damagedError(this.path, `a bit has flipped in the table ${broken.name}, which the next start corrects`),
-      );
+      onBroken(damagedError(this.path, `a bit has flipped in the table ${broken.name}, which the next start corrects`));
   }
 
   /** Like `check`, for one lazy row. */
@@ -189,8 +189,8 @@ export class ChecksummedDatabase implements Database {
     if (this.#isCovering && !this.inTransaction) this.#repair(suspectsAt(this, this.#tables.get(name), key));
   }
 
-  #orphansOf(name: string): string[] {
-    return orphansOf(this, this.#tables.get(name)).filter((id) => !this.#uncorrected.has(id));
+  #orphansOf(name: string, withLazy = false): string[] {
+    return orphansOf(this, this.#tables.get(name), withLazy).filter((id) => !this.#uncorrected.has(id));
   }
 
   /** New checksums would hide the damage of a row that was not compared with its old one. */

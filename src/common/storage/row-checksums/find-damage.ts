@@ -79,12 +79,17 @@ export function suspectsAt(database: Database, table: CoveredTable, key: readonl
   return suspectsAmong(database.all(sql, table.name + LAZY, ...key));
 }
 
-/** Returns the entries whose rows are gone although no write has removed them, apart from the lazy ones. */
-export const orphansOf = (database: Database, table: CoveredTable): string[] =>
+/**
+ * Returns the entries whose rows are gone although no write has removed them. The key is read from the row itself, since
+ * its index keeps the value from before a flip.
+ */
+export const orphansOf = (database: Database, table: CoveredTable, withLazy: boolean): string[] =>
   namesOf(
     database,
-    `SELECT ${ENTRY_ID} AS name FROM row_checksums c WHERE c.list = '${table.name}'
-       AND NOT EXISTS (SELECT 1 FROM ${table.name} t WHERE ${table.hasKeyOfEntry}) AND NOT ${IS_NOTED}`,
+    `SELECT ${ENTRY_ID} AS name FROM row_checksums c WHERE ${withLazy ? isOf(table) : `c.list = '${table.name}'`}
+       AND NOT EXISTS (SELECT 1 FROM ${table.name} t
+         WHERE ${table.isRowOfEntry} AND (${table.keyOf('+t')}) = (c.k0_u64, c.k1_u64, c.k2_u64))
+       AND NOT ${IS_NOTED}`,
   );
 
 /** Compares the suspects again, since their rows may have been written meanwhile. */
