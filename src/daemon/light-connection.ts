@@ -5,11 +5,8 @@ import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { TcpBitcoinTransport } from '../adapters/bitcoin-p2p/tcp-transport.ts';
 import { isPublicAddress } from '../adapters/lightning-address/public-address.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
-import { ConnectedDatabase } from '../adapters/sqlite/connected-database.ts';
-import { inspectFile } from '../adapters/sqlite/database-file.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
-import { correctHeaders, type PlacedHeader } from '../bitcoin/light/damaged-headers.ts';
 import { LightChain } from '../bitcoin/light/light-chain.ts';
 import { BITCOIN_NETWORKS, signetOf, type BitcoinNetwork } from '../bitcoin/light/networks.ts';
 import type { PeerPoolOptions } from '../bitcoin/light/peer-pool.ts';
@@ -26,25 +23,15 @@ const LOOK_INTERVAL_MS = 3_000;
 /** A node that has this many blocks more to read takes HTLCs for good that may have expired. */
 const MAX_UNREAD_BLOCKS = 3;
 
-/** Replaces a file that SQLite finds damaged. One flipped bit in a header's height is enough for that. */
-function openHeaders(path: string, logger: Logger): { database: Database; salvaged?: PlacedHeader[] } {
+/** The file holds nothing that the Bitcoin peers cannot send again, so a damaged one is begun anew. */
+function openHeaders(path: string, logger: Logger): { database: Database; wasReplaced: boolean } {
   try {
-    return { database: openDatabase({ path }) };
+    return { database: openDatabase({ path }), wasReplaced: false };
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'storage_damaged') throw error;
-    const salvaged = salvageHeaders(path);
-    logger.warn(`${path} is damaged, so the node replaces it, and fetches the headers that it lacks: check the disk`);
+    logger.warn(`${path} is damaged, so the node fetches the block headers again: check the disk`);
     for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true });
-    return { database: openDatabase({ path }), salvaged };
-  }
-}
-
-function salvageHeaders(path: string): PlacedHeader[] {
-  try {
-    return inspectFile(path, true, (connection) => correctHeaders(new ConnectedDatabase(connection, path, true))) ?? [];
-  } catch (error) {
-    if (error instanceof StorageError) return [];
-    throw error;
+    return { database: openDatabase({ path }), wasReplaced: true };
   }
 }
 
@@ -70,7 +57,7 @@ export function connectLightChain(
 ): ChainConnection {
   const log = logger.child({ component: 'chain' });
   const network = networkOf(config);
-  const { database, salvaged } = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
+  const { database, wasReplaced } = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
   const options: PeerPoolOptions = {
     network,
     database,
@@ -82,7 +69,7 @@ export function connectLightChain(
     // An attacker must not make the node dial into its own network.
     mayDial: (host) => (isIP(host) === 0 ? dialer.hasTor : isPublicAddress(host)),
   };
-  const chain = new LightChain(options, salvaged);
+  const chain = new LightChain(options, wasReplaced);
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
   const look = (each: () => void): void => {

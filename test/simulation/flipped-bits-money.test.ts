@@ -75,13 +75,25 @@ it.each([
   });
   expect(control.faults, control.story).toEqual([]);
   for (const flip of new Seeded(`${DRAW} ${block}`).shuffled(columns).filter((_each, place) => place % STEP === 0)) {
-    const outcome = await play([{ block, kind: 'flipBit', draw: DRAW, isRunning, ...flip }, ...later]);
+    const outcome = await play([
+      { block, kind: 'flipBit', draw: DRAW, isRunning, skipsIndexes: true, ...flip },
+      ...later,
+    ]);
     if (outcome.effects?.flipBit === 1) tried.add(flip.table);
     faults.push(...outcome.faults.map((fault) => `${flip.table}.${flip.column}: ${fault}`));
     faults.push(...(outcome.tolerated ?? []).map((row) => `${flip.table}.${flip.column}: a loss of the kind ${row}`));
   }
   expect(faults).toEqual([]);
   expect(tried.size).toBeGreaterThan(10);
+});
+
+it.each([
+  ['wallet_inputs', 'spent_index'],
+  ['circuits', 'outgoing_channel'],
+])('corrects %s.%s in a running node, although an index has the value from before the flip', async (table, column) => {
+  const flip = { block: 1, kind: 'flipBit', draw: 1, isRunning: true, skipsIndexes: true, table, column };
+  const outcome = await play([flip]);
+  expect([outcome.faults, outcome.tolerated, outcome.effects?.flipBit], outcome.story).toEqual([[], [], 1]);
 });
 
 it.each(['hash', 'bytes'])('names a flipped %s of a header at a light node, and loses nothing', async (column) => {

@@ -98,6 +98,16 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#forgetStatements(); // the script may have changed the schema, making cached statements stale
   }
 
+  /** Like `execute`, but the script may write to `sqlite_schema`. The simulation damages a database in this way. */
+  editSchema(script: string): void {
+    this.#native.enableDefensive?.(false);
+    try {
+      this.execute(`PRAGMA writable_schema = ON; ${script}; PRAGMA writable_schema = RESET`);
+    } finally {
+      this.#native.enableDefensive?.(true);
+    }
+  }
+
   mark(): void {
     this.#endReading();
     this.#guarded('writing', () => this.#native.exec(UNMARKED.write));

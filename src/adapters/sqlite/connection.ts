@@ -9,6 +9,7 @@ export interface Connection {
   exec(sql: string): unknown;
   prepare(sql: string): PreparedStatement;
   close(): unknown;
+  enableDefensive?(isOn: boolean): void;
 }
 
 /** A prepared statement. It must return rows as arrays, and integers as bigints. */

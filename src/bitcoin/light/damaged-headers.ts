@@ -9,7 +9,7 @@ export interface HeaderRow extends BlockRef {
   readonly bytes: Uint8Array;
 }
 
-export interface PlacedHeader {
+interface PlacedHeader {
   readonly height: number;
   readonly header: Header;
 }

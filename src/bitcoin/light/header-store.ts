@@ -2,7 +2,7 @@ import { readHeader, workOf, type Header } from '../../../protocols/bitcoin/head
 import { bytesOf } from '../../../protocols/hex.ts';
 import { atomically, type Database } from '../../common/storage/database.ts';
 import type { BlockRef } from '../chain/chain.ts';
-import { correctHeaders, headerOf, isChain, type HeaderRow, type PlacedHeader } from './damaged-headers.ts';
+import { correctHeaders, headerOf, isChain, type HeaderRow } from './damaged-headers.ts';
 import { SAMPLED_BLOCKS, type FeeSample } from './fee-estimator.ts';
 import type { BitcoinNetwork } from './networks.ts';
 
@@ -20,16 +20,15 @@ export class HeaderStore {
   /** The last of these is the tip. */
   #recent: Header[];
 
-  /** `salvaged` is given if the database replaces a damaged one, and has the headers that could be read from that. */
-  constructor(database: Database, { checkpoint }: BitcoinNetwork, salvaged?: readonly PlacedHeader[]) {
+  constructor(database: Database, { checkpoint }: BitcoinNetwork) {
     this.#database = database;
     const edge = (order: string): BlockRef | undefined =>
       database.get(`SELECT height, hash FROM headers ORDER BY height ${order} LIMIT 1`);
     const header = readHeader(bytesOf(checkpoint.header));
-    this.wasDamaged = salvaged !== undefined || !isChain(database, { height: checkpoint.height, hash: header.hash });
+    this.wasDamaged = !isChain(database, { height: checkpoint.height, hash: header.hash });
     if (this.wasDamaged)
       atomically(database, () => {
-        const corrected = salvaged ?? correctHeaders(database);
+        const corrected = correctHeaders(database);
         database.run('DELETE FROM headers');
         for (const each of corrected) this.#insert(each.height, each.header);
       });

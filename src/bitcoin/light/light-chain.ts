@@ -16,7 +16,6 @@ import {
 import { DEFAULT_MAX_FEERATE_PER_KW, REGTEST_FALLBACK_FEERATE_PER_KW } from '../chain/rpc-chain.ts';
 import { OLDEST_TIP_APART_MS, OLDEST_TIP_MS } from '../chain/tip-age.ts';
 import { BlockSource } from './blocks.ts';
-import type { PlacedHeader } from './damaged-headers.ts';
 import { estimateFeeratePerKw, NEEDED_BLOCKS, sampleOf } from './fee-estimator.ts';
 import { HeaderStore } from './header-store.ts';
 import { HeaderSync } from './header-sync.ts';
@@ -58,17 +57,17 @@ export class LightChain implements Chain {
   #askedAtHeight = 0;
   #cancelTimer: () => void = () => {};
 
-  /** See `HeaderStore` for `salvaged`. */
-  constructor(options: PeerPoolOptions, salvaged?: readonly PlacedHeader[]) {
+  /** `wasReplaced` is true if the database is empty because the earlier one was damaged. */
+  constructor(options: PeerPoolOptions, wasReplaced = false) {
     const { database, network, clock } = (this.#options = options);
     database.migrate('light-chain', lightChainMigrations);
-    const store = (this.#store = new HeaderStore(database, network, salvaged));
+    const store = (this.#store = new HeaderStore(database, network));
     const peers = (): Peer[] => this.#pool.ready;
     this.light = {
       fateOf: (txid) => this.#relay.fateOf(txid),
       peers: () =>
         peers().map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
-      hadDamagedHeaders: store.wasDamaged,
+      hadDamagedHeaders: wasReplaced || store.wasDamaged,
       isCustomSignet: network.name === 'signet' && network.checkpoint.height === 0,
     };
     this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });

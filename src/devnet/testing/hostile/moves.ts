@@ -153,7 +153,9 @@ export const MOVES = [
         drawnBy(z.string(), () => 'amount_sat'),
         25,
       ),
-      isRunning: flag(35),
+      isRunning: flag(50),
+      // A disk leaves the indexes as they were. That matters only until the next start, which rebuilds them.
+      skipsIndexes: flag(70),
       draw: drawnBy(z.int().min(0), ({ random }) => random.below(1e6)),
     },
     40,

@@ -13,6 +13,8 @@ const never = (): Promise<never> => new Promise(() => {});
 export interface MeshProcessEvents {
   ended(): void;
   commitFailed(): void;
+  /** Returns true if the process is to end, since SQLite has found its database damaged. */
+  endsForDamage?(): boolean;
 }
 
 /**
@@ -128,14 +130,13 @@ export class MeshProcess {
       },
       transaction: (work) => {
         if (!this.#alive) throw new ProcessEnded();
-        return database.transaction(() => {
-          const result = work();
-          this.#mustPass();
-          this.#commits += 1;
-          if (this.#commits !== this.#failingCommit) return result;
-          this.#events.commitFailed();
-          throw new StorageError(this.#failure, 'this commit was chosen to fail');
-        });
+        try {
+          return database.transaction(() => this.#committing(work));
+        } catch (error) {
+          const isDamage = error instanceof StorageError && error.code === 'storage_damaged';
+          if (isDamage && this.#events.endsForDamage?.() === true) this.end();
+          throw error;
+        }
       },
       execute: (script) => database.execute(script),
       migrate: (component, migrations) => database.migrate(component, migrations),
@@ -189,6 +190,15 @@ export class MeshProcess {
       isLightningPeer: (nodeId) => network.isLightningPeer(nodeId),
       requestSync: (nodeId, request) => network.requestSync(nodeId, request),
     };
+  }
+
+  #committing<T>(work: () => T): T {
+    const result = work();
+    this.#mustPass();
+    this.#commits += 1;
+    if (this.#commits !== this.#failingCommit) return result;
+    this.#events.commitFailed();
+    throw new StorageError(this.#failure, 'this commit was chosen to fail');
   }
 
   #handlers(handlers: NetworkHandlers): NetworkHandlers {

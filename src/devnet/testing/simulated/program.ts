@@ -69,6 +69,11 @@ export abstract class MeshProgram<Running> {
   clockSkewMs = 0;
   /** The disk is slow: each turn ends this much later, and what comes meanwhile shares it. */
   diskDelayMs = 0;
+  /**
+   * Set this after damaging the program's database. Like a daemon, the process then ends when a transaction meets the
+   * damage, and the next start calls this first.
+   */
+  repair: (() => void) | undefined;
   protected readonly world: ProgramWorld;
   readonly #random: Seeded;
   #stopping: MeshProcess | undefined;
@@ -112,6 +117,8 @@ export abstract class MeshProgram<Running> {
   start(): void {
     if (this.isUp) return;
     this.world.clock.assertGoing();
+    this.repair?.();
+    this.repair = undefined;
     const { trace, problem, towers } = this.world;
     const process: MeshProcess = new MeshProcess({
       ended: () => {
@@ -127,6 +134,7 @@ export abstract class MeshProgram<Running> {
         this.#failedCommits += 1;
         trace(() => `a commit of ${this.name} fails`);
       },
+      endsForDamage: () => this.repair !== undefined,
     });
     const life = (this.#lives += 1);
     trace(() => `${this.name} starts its process ${life}`);

@@ -1,5 +1,6 @@
 /** Flips single bits in the values of a database, as a faulty disk or memory would. */
-import type { Database } from '../../../../common/storage/database.ts';
+import type { ConnectedDatabase } from '../../../../adapters/sqlite/connected-database.ts';
+import { atomically, dryRun, type Database } from '../../../../common/storage/database.ts';
 import type { Seeded } from '../../seeded.ts';
 
 export interface Flip {
@@ -78,7 +79,7 @@ export function applyFlips(database: Database, flips: readonly Flip[]): number {
   const triggers = database
     .all<{ name: string; tbl_name: string; sql: string }>("SELECT * FROM sqlite_schema WHERE type = 'trigger'")
     .filter((trigger) => tables.has(trigger.tbl_name));
-  return database.transaction(() => {
+  return atomically(database, () => {
     database.execute(`PRAGMA defer_foreign_keys = ON; ${triggers.map(({ name }) => `DROP TRIGGER ${name};`).join('')}`);
     const made = flips.filter(
       ({ table, column, value, where }) =>
@@ -87,4 +88,36 @@ export function applyFlips(database: Database, flips: readonly Flip[]): number {
     database.execute(`${triggers.map(({ sql }) => `${sql};`).join('')} PRAGMA defer_foreign_keys = OFF`);
     return made.length;
   });
+}
+
+/** Returns true if an index has the column, or has a condition that may depend on it. */
+export const isIndexed = (database: Database, table: string, column: string): boolean =>
+  database.get(
+    `SELECT 1 FROM pragma_index_list(?) list JOIN sqlite_schema entry USING (name), pragma_index_xinfo(list.name) info
+       WHERE info.name = ? OR instr(entry.sql, ?)`,
+    table,
+    column,
+    column,
+  ) !== undefined;
+
+/**
+ * Like `applyFlips`, but the indexes keep the old value, as on a disk. The row is written through a second table that has
+ * the same pages and no index.
+ */
+export function applyFlipToRow(database: ConnectedDatabase, flip: Flip): number {
+  const { table, column, value, where } = flip;
+  if (!isIndexed(database, table, column)) return applyFlips(database, [flip]);
+  const hasRowid = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
+  const key = namesOf(database, 'SELECT name FROM pragma_table_info(?) WHERE pk ORDER BY pk', table);
+  const isRowid = database.get(`SELECT 1 FROM pragma_index_list(?) WHERE origin = 'pk'`, table) === undefined;
+  const columns = columnsOf(database, table).map(
+    (name) => `"${name}"${isRowid && name === key[0] ? ' INTEGER PRIMARY KEY' : ''}`,
+  );
+  const layout = hasRowid ? `(${columns.join()})` : `(${columns.join()}, PRIMARY KEY (${key.join()})) WITHOUT ROWID`;
+  if (dryRun(database, () => applyFlips(database, [flip])) === 0) return 0;
+  database.editSchema(`INSERT INTO sqlite_schema SELECT type, 'twin', 'twin', rootpage, 'CREATE TABLE twin ${layout}'
+    FROM sqlite_schema WHERE name = '${table}'`);
+  const { changes } = database.run(`UPDATE twin SET "${column}" = ${value} WHERE ${where}`);
+  database.editSchema("DELETE FROM sqlite_schema WHERE name = 'twin'");
+  return changes;
 }

@@ -1,5 +1,6 @@
 /** Flips a bit in the victim's database, and checks that an alarm names it. */
 import { checkTables } from '../../../../adapters/sqlite/background-check.ts';
+import { ConnectedDatabase } from '../../../../adapters/sqlite/connected-database.ts';
 import type { FeedEvent } from '../../../../api/contract/feed.ts';
 import { atOnce } from '../../../../common/runtime/slices.ts';
 import type { Database } from '../../../../common/storage/database.ts';
@@ -7,7 +8,7 @@ import { ROW_CHECKS } from '../../../../daemon/doctor/row-checks.ts';
 import { Seeded } from '../../seeded.ts';
 import type { Action } from '../moves.ts';
 import type { World } from '../world.ts';
-import { applyFlips, columnsOf, drawFlip, tablesOf, type Flip } from './bit-flips.ts';
+import { applyFlips, applyFlipToRow, columnsOf, drawFlip, tablesOf, type Flip } from './bit-flips.ts';
 import { RECORDS } from './records.ts';
 
 export class FaultyDisk {
@@ -39,7 +40,11 @@ export class FaultyDisk {
       const spoilsLedger = move.isRunning === true && /^wallet_\w+\.\w+_sat,/.test(flip.name);
       this.hasDamagedRecord = spoilsLedger || (isRecord && columns.includes(flip.column));
       mesh.trace(() => `the disk of ${victim.name} flips ${flip.name}`);
-      if (applyFlips(database, [flip]) > 0) this.#flip = flip;
+      const skipsIndexes =
+        move.isRunning === true && move.skipsIndexes === true && database instanceof ConnectedDatabase;
+      if ((skipsIndexes ? applyFlipToRow(database, flip) : applyFlips(database, [flip])) > 0) this.#flip = flip;
+      // A daemon's start copies the tables of such a file into a new one.
+      if (skipsIndexes) victim.self.repair = () => void (victim.self.database = victim.self.copyDatabase());
     }
     if (!victim.self.isUp)
       await victim.start().catch((error: unknown) => {
