@@ -55,8 +55,13 @@ export class CoveredTable {
   /** The bytes that the checksum covers. Never change this layout. */
   readonly bytes: string;
   readonly hasKeyOfEntry: string;
-  /** Like `hasKeyOfEntry`, but makes SQLite read the key from the row itself. The index would hide a flip in that key. */
+  /**
+   * An index keeps the values from before a flip, and would hide it. With `source` in the FROM clause, the conditions
+   * `isRowOfEntry` and `isCoveredRow` make SQLite read each value from the row itself.
+   */
+  readonly source: string;
   readonly isRowOfEntry: string;
+  readonly isCoveredRow: string;
   readonly #rule: ChecksumRule;
   #isBroken = false;
 
@@ -71,9 +76,13 @@ export class CoveredTable {
     this.key = key.length > 0 ? key : ['rowid'];
     this.bytes = this.#bytesOf('t');
     this.hasKeyOfEntry = KEY_PLACES.map((place) => `${this.#keyAt(place, 't')} = c.k${place}_u64`).join(' AND ');
-    this.isRowOfEntry = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', name)
-      ? this.hasKeyOfEntry
-      : `t.rowid = (SELECT rowid FROM ${name} t WHERE ${this.hasKeyOfEntry})`;
+    // The rows of a table without a rowid are stored in the index of its primary key.
+    const sql = "SELECT i.name FROM pragma_table_list(?) l, pragma_index_list(l.name) i WHERE l.wr AND i.origin = 'pk'";
+    const [rows] = namesOf(database, sql, name);
+    const rowids = (condition: string): string => `(SELECT rowid FROM ${name} t WHERE ${condition})`;
+    this.source = rows === undefined ? `${name} t` : `${name} t INDEXED BY ${rows}`;
+    this.isRowOfEntry = rows === undefined ? `t.rowid = ${rowids(this.hasKeyOfEntry)}` : this.hasKeyOfEntry;
+    this.isCoveredRow = rows === undefined ? `t.rowid IN ${rowids(this.isCovered())}` : this.isCovered();
   }
 
   /** True if a flipped bit has broken the table's order or a constraint. Only the start can rebuild such a file. */

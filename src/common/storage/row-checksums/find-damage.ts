@@ -39,7 +39,7 @@ export interface Damage {
 /** Selects entries with the bytes of their rows. The aliases make the database return keys of any size. */
 const comparison = (table: CoveredTable): string =>
   `SELECT ${ENTRY_ID} AS id, c.k0_u64 AS k0_sat, c.k1_u64 AS k1_sat, c.k2_u64 AS k2_sat, c.checksum, ${table.bytes} AS bytes
-     FROM row_checksums c LEFT JOIN ${table.name} t ON ${table.isRowOfEntry} WHERE c.list = ?`;
+     FROM row_checksums c LEFT JOIN ${table.source} ON ${table.isRowOfEntry} WHERE c.list = ?`;
 
 interface Compared extends Omit<Entry, 'list'>, Record<`k${0 | 1 | 2}_sat`, SqlValue> {
   readonly bytes: Uint8Array | null;
@@ -87,7 +87,7 @@ export const orphansOf = (database: Database, table: CoveredTable, withLazy: boo
   namesOf(
     database,
     `SELECT ${ENTRY_ID} AS name FROM row_checksums c WHERE ${withLazy ? isOf(table) : `c.list = '${table.name}'`}
-       AND NOT EXISTS (SELECT 1 FROM ${table.name} t
+       AND NOT EXISTS (SELECT 1 FROM ${table.source}
          WHERE ${table.isRowOfEntry} AND (${table.keyOf('+t')}) = (c.k0_u64, c.k1_u64, c.k2_u64))
        AND NOT ${IS_NOTED}`,
   );
@@ -103,7 +103,7 @@ export function findDamage(database: Database, tables: CoveredTables, suspects: 
   const found: Damage[] = [];
   const mismatched = new Map<string, StoredRow>();
   for (const table of covered) {
-    const from = `row_checksums c CROSS JOIN ${table.name} t ON ${table.isRowOfEntry}`;
+    const from = `row_checksums c CROSS JOIN ${table.source} ON ${table.isRowOfEntry}`;
     for (const [id, row] of rowsOf(database, table, ENTRY_ID, `${from} WHERE ${isOf(table)} AND ${isSuspect}`, ids)) {
       const entry = left.get(id) as Entry;
       const damage = matched(row, [entry]);
@@ -116,7 +116,7 @@ export function findDamage(database: Database, tables: CoveredTables, suspects: 
   for (const table of left.size === 0 ? [] : covered) {
     // The unary plus takes the columns' affinity away, which would keep SQLite from using the primary key.
     const entry = `SELECT 1 FROM row_checksums c WHERE ${isOf(table)} AND (c.k0_u64, c.k1_u64, c.k2_u64) = (${table.keyOf('+t')})`;
-    const from = `${table.name} t WHERE ${table.isCovered()} AND NOT EXISTS (${entry})`;
+    const from = `${table.source} WHERE ${table.isCoveredRow} AND NOT EXISTS (${entry})`;
     for (const [, row] of rowsOf(database, table, "''", from)) {
       const damage = matched(row, [...left.values()].slice(0, MAX_ORPHANS)) ?? unmatched(row);
       left.delete(damage.entry?.id ?? '');
