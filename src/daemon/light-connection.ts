@@ -1,10 +1,11 @@
 import { rmSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { TcpBitcoinTransport } from '../adapters/bitcoin-p2p/tcp-transport.ts';
 import { isPublicAddress } from '../adapters/lightning-address/public-address.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
+import { repairFile } from '../adapters/sqlite/node-database.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { LightChain } from '../bitcoin/light/light-chain.ts';
@@ -23,15 +24,23 @@ const LOOK_INTERVAL_MS = 3_000;
 /** A node that has this many blocks more to read takes HTLCs for good that may have expired. */
 const MAX_UNREAD_BLOCKS = 3;
 
-/** The file holds nothing that the Bitcoin peers cannot send again, so a damaged one is begun anew. */
-function openHeaders(path: string, logger: Logger): { database: Database; wasReplaced: boolean } {
+/** The Bitcoin peers cannot always replace the headers (see `correctHeaders`), so a damaged file is repaired if possible. */
+function openHeaders(path: string, logger: Logger): { database: Database; wasDamaged: boolean } {
+  const open = (): Database => openDatabase({ path });
+  const sound = unlessFileDamaged(open);
+  if (sound !== undefined) return { database: sound, wasDamaged: false };
+  const repaired = unlessFileDamaged(() => repairFile(resolve(path), {}));
+  logger.warn(`${repaired ?? `${path} is damaged, so the node fetches the block headers again`}: check the disk`);
+  if (repaired === undefined) for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true });
+  return { database: open(), wasDamaged: true };
+}
+
+function unlessFileDamaged<Value>(read: () => Value): Value | undefined {
   try {
-    return { database: openDatabase({ path }), wasReplaced: false };
+    return read();
   } catch (error) {
-    if (!(error instanceof StorageError) || error.code !== 'storage_damaged') throw error;
-    logger.warn(`${path} is damaged, so the node fetches the block headers again: check the disk`);
-    for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true });
-    return { database: openDatabase({ path }), wasReplaced: true };
+    if (error instanceof StorageError && error.code === 'storage_damaged') return undefined;
+    throw error;
   }
 }
 
@@ -57,7 +66,7 @@ export function connectLightChain(
 ): ChainConnection {
   const log = logger.child({ component: 'chain' });
   const network = networkOf(config);
-  const { database, wasReplaced } = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
+  const { database, wasDamaged } = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
   const options: PeerPoolOptions = {
     network,
     database,
@@ -69,7 +78,7 @@ export function connectLightChain(
     // An attacker must not make the node dial into its own network.
     mayDial: (host) => (isIP(host) === 0 ? dialer.hasTor : isPublicAddress(host)),
   };
-  const chain = new LightChain(options, wasReplaced);
+  const chain = new LightChain(options, wasDamaged);
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
   const look = (each: () => void): void => {

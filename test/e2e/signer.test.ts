@@ -2,11 +2,22 @@
  * Alice keeps her keys in a validating signer, and has channels with Bob and with Carol, who has a signer too.
  * All are compiled programs on a real bitcoind. Each test goes on from the state that the one before it has left.
  */
-import { copyFileSync, cpSync, existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startNodeIn } from '../../scripts/bench/shared/start-node.ts';
+import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { ChainProcess } from '../../src/devnet/cluster/chain-process.ts';
 import { giveCoins, waitForChain } from '../../src/devnet/cluster/funding.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
@@ -259,6 +270,30 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
     await restartSigner();
     await pay(alice, bob, 1_000n);
     await takeSnapshot({ nodes: running() });
+  });
+
+  it('has a signer that repairs a flipped bit which SQLite takes for a damaged file', async () => {
+    const path = join(signer.folder, 'signer.db');
+    await signer.stop();
+    const rowOf = () => {
+      const database = openDatabase({ path, readonly: true });
+      const row = database.get<{ script: Uint8Array }>(
+        'SELECT script FROM wallet_scripts WHERE chain = 0 AND address_index = 9',
+      );
+      database.close();
+      return row!.script;
+    };
+    const [script, bytes] = [rowOf(), readFileSync(path)];
+    // The rowid precedes the row's header, which gives the types of its three columns. A wrong rowid breaks the table's order.
+    const row = Buffer.concat([Uint8Array.of(4, 56, 8, 1), script]);
+    for (let at = bytes.indexOf(row); at >= 0; at = bytes.indexOf(row, at + 1)) bytes[at - 1]! ^= 0x02;
+    writeFileSync(path, bytes);
+    expect(() => openDatabase({ path })).toThrow('out of order');
+    await restartSigner();
+    await pay(alice, bob, 1_000n);
+    await takeSnapshot({ nodes: running() });
+    expect(rowOf()).toEqual(script);
+    expect((await runnelIn(signer.folder, 'signer', 'status')).said).toContain('the database was repaired');
   });
 
   it('closes to the descriptor, cooperatively and by force', async () => {

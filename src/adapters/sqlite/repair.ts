@@ -13,6 +13,7 @@ import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { correctedRows } from './corrected-rows.ts';
 import { openScratch } from './database-file.ts';
+import { reorderedRows } from './reordered-rows.ts';
 
 /** The tables that the node can repopulate: the network graph, liquidity estimates and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
@@ -23,6 +24,8 @@ export interface Damage {
   readonly finding: string;
   readonly isCacheHit: boolean;
   readonly isJournalHit: boolean;
+  /** The tables whose only damage is a rowid that is out of order. */
+  readonly disordered: readonly string[];
 }
 
 /**
@@ -40,14 +43,20 @@ export function damageOf(database: Database): Damage | undefined {
   const trees = database.all<{ root: number; type: string; name: string }>(
     'SELECT rootpage AS root, type, name FROM sqlite_schema',
   );
-  const tables = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))].flatMap((root) => {
-    const tree = trees.find((each) => each.root === Number(root));
-    return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
-  });
-  const lost = tables.find((name) => !CACHE.test(name) && name !== 'journal');
+  const tablesIn = (lines: readonly string[]): string[] =>
+    [...new Set(lines.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))].flatMap((root) => {
+      const tree = trees.find((each) => each.root === Number(root));
+      return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
+    });
+  const tables = tablesIn(findings);
+  const unreadable = tablesIn(findings.filter((line) => !/: Rowid -?\d+ out of order$/.test(line)));
+  // Several such findings may mean that a page is outdated, and lacks rows.
+  const isOneRowid = unreadable.length === 0 && findings.filter((line) => line.startsWith('Tree ')).length === 1;
+  const disordered = isOneRowid ? tables.filter((name) => name !== 'sqlite_schema') : [];
+  const lost = tables.find((name) => !CACHE.test(name) && name !== 'journal' && !disordered.includes(name));
   if (lost !== undefined) throw damagedError(database.path, `its table ${lost} cannot be read`);
   const isCacheHit = [finding, ...tables].some((text) => CACHE.test(text));
-  return { finding, isCacheHit, isJournalHit: tables.includes('journal') };
+  return { finding, isCacheHit, isJournalHit: tables.includes('journal'), disordered };
 }
 
 function firstAnswer(database: Database, sql: string): string {
@@ -62,28 +71,37 @@ function firstAnswer(database: Database, sql: string): string {
 const scratchOf = (path: string): string => `${path}.repairing`;
 const asideOf = (path: string): string => `${path}.damaged`;
 
+/** Yields the dump of what a repair keeps. Throws `StorageError` if a row cannot be read. */
+export function soundParts(
+  database: Database,
+  { isCacheHit, isJournalHit, disordered }: Damage,
+  tables?: CoveredTables,
+): Generator<Uint8Array> {
+  const isEmptied = (table: string): boolean => (table === 'journal' ? isJournalHit : isCacheHit && CACHE.test(table));
+  const covered = tables?.names() ?? [];
+  const rowsOf = (name: string): Iterable<Statement> | undefined => {
+    if (isEmptied(name)) return [];
+    if (disordered.includes(name)) return reorderedRows(database, name);
+    return tables && covered.includes(name) ? correctedRows(database, tables.get(name)) : undefined;
+  };
+  return dump(database, rowsOf);
+}
+
 /**
  * Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid.
  */
-export function copySoundParts(database: Database, { isCacheHit, isJournalHit }: Damage, tables?: CoveredTables): void {
+export function copySoundParts(database: Database, damage: Damage, tables?: CoveredTables): void {
   const path = scratchOf(database.path);
   rmSync(path, { force: true });
   const { page_size: pageBytes = 0 } = database.get<{ page_size: number }>('PRAGMA page_size') ?? {};
   const copy = new ConnectedDatabase(openScratch(path, pageBytes), path, false);
   try {
     copy.run('PRAGMA foreign_keys = OFF');
-    const isEmptied = (table: string): boolean =>
-      table === 'journal' ? isJournalHit : isCacheHit && CACHE.test(table);
-    const covered = tables?.names() ?? [];
-    const rowsOf = (name: string): Iterable<Statement> | undefined => {
-      if (isEmptied(name)) return [];
-      return tables && covered.includes(name) ? correctedRows(database, tables.get(name)) : undefined;
-    };
-    for (const chunk of dump(database, rowsOf)) {
+    for (const chunk of soundParts(database, damage, tables)) {
       if (copy.transaction(() => runAgain(copy, decodeStatements(chunk))) !== undefined)
         throw damagedError(database.path, 'one of its tables has an invalid row');
     }
-    if (isJournalHit) copyJournals(database, copy);
+    if (damage.isJournalHit) copyJournals(database, copy);
   } catch (error) {
     rmSync(path, { force: true });
     throw error;

@@ -57,8 +57,8 @@ export class LightChain implements Chain {
   #askedAtHeight = 0;
   #cancelTimer: () => void = () => {};
 
-  /** `wasReplaced` is true if the database is empty because the earlier one was damaged. */
-  constructor(options: PeerPoolOptions, wasReplaced = false) {
+  /** `wasDamaged` is true if the database's file had to be repaired or replaced. */
+  constructor(options: PeerPoolOptions, wasDamaged = false) {
     const { database, network, clock } = (this.#options = options);
     database.migrate('light-chain', lightChainMigrations);
     const store = (this.#store = new HeaderStore(database, network));
@@ -67,7 +67,7 @@ export class LightChain implements Chain {
       fateOf: (txid) => this.#relay.fateOf(txid),
       peers: () =>
         peers().map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
-      hadDamagedHeaders: wasReplaced || store.wasDamaged,
+      hadDamagedHeaders: wasDamaged || store.wasDamaged,
       isCustomSignet: network.name === 'signet' && network.checkpoint.height === 0,
     };
     this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });

@@ -153,7 +153,7 @@ describe('the repair of a database', () => {
     ['NULL value in rates.time_ms', true, false],
   ])('takes %j for damage of a cache: %s, of a journal: %s', (findings, isCacheHit, isJournalHit) => {
     const damage = damageWith(() => `*** in database main ***\n${findings}`);
-    expect(damage).toEqual({ finding: findings.split('\n')[0], isCacheHit, isJournalHit });
+    expect(damage).toEqual({ finding: findings.split('\n')[0], isCacheHit, isJournalHit, disordered: [] });
   });
 
   it('gives up on any other table, and takes no failing disk for damage', () => {
@@ -174,7 +174,7 @@ describe('the repair of a database', () => {
       (sql, _, before) => (sql.includes('sequence < ?') ? read(before) : undefined),
     );
     writeFileSync(`${path}.repairing`, 'left by a crash');
-    copySoundParts(database, { finding: '', isCacheHit, isJournalHit });
+    copySoundParts(database, { finding: '', isCacheHit, isJournalHit, disordered: [] });
     const copy = openDatabase({ path: `${path}.repairing`, readonly: true });
     const rows = ['rates', 'journal', 'journal_checkpoints'].map((table) =>
       copy
@@ -210,9 +210,9 @@ describe('the repair of a database', () => {
     const database = inMemory(
       'CREATE TABLE t (n CHECK (n > 0)); PRAGMA ignore_check_constraints = ON; INSERT INTO t VALUES (0)',
     );
-    expect(() => copySoundParts(database, { finding: '', isCacheHit: false, isJournalHit: false })).toThrow(
-      'invalid row',
-    );
+    expect(() =>
+      copySoundParts(database, { finding: '', isCacheHit: false, isJournalHit: false, disordered: [] }),
+    ).toThrow('invalid row');
   });
 
   it('cuts no journal short because the disk fails', () => {
