@@ -1,44 +1,16 @@
 /** Made by a model. A disk flips a bit in a row's key, but not in its index. The running node then updates that row. */
 // @module-tag long
-import { readFileSync, writeFileSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { bytesOf } from '../../protocols/hex.ts';
-import type { Database } from '../../src/common/storage/database.ts';
-import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
 import { channelOf, openBetween } from '../harness/endings/endings.ts';
-import { NodeOnFiles } from '../harness/storage/node-on-files.ts';
+import { flipInFile, nodeOnFiles } from '../harness/storage/file-flips.ts';
 
 const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 const CASES = [
   ['after the update (control)', false],
   ['before the update', true],
 ] as const;
-
-/** Flips the last bit of `key` in the pages of one table or index. A page may also hold earlier forms of a row. */
-function flipInFile(database: Database, tree: string, key: Uint8Array): void {
-  database.get('PRAGMA wal_checkpoint(TRUNCATE)');
-  const [before, bytes] = [readFileSync(database.path), readFileSync(database.path)];
-  const sql = 'SELECT pgoffset AS start, pgsize AS size FROM dbstat WHERE name = ?';
-  for (const { start, size } of database.all<{ start: number; size: number }>(sql, tree)) {
-    const page = bytes.subarray(start, start + size);
-    for (let at = page.indexOf(key); at >= 0; at = page.indexOf(key, at + 1)) page[at + key.length - 1]! ^= 1;
-  }
-  expect(bytes.equals(before)).toBe(false);
-  writeFileSync(database.path, bytes);
-  database.get('PRAGMA shrink_memory');
-}
-
-async function nodeOnFiles() {
-  const mesh = await Mesh.create({ seed: 'keys', nodes: ['alice'], isStrict: false });
-  const files = new NodeOnFiles(mesh, 'bob');
-  onTestFinished(() => {
-    files.remove();
-    mesh.end();
-  });
-  await files.start({});
-  return { mesh, files, alice: mesh.named('alice'), bob: files.self };
-}
 
 it.each(CASES)('keeps the change of a withdrawal whose txid flips %s', async (_, isBefore) => {
   const { mesh, files, bob } = await nodeOnFiles();
@@ -63,7 +35,7 @@ it.each([
   ['by a hold invoice', 'holdinvoice'],
 ] as const)('knows a payment received %s, whose hash flipped while it was open', async (_, method) => {
   const { mesh, files, alice, bob } = await nodeOnFiles();
-  await openBetween(mesh, alice, bob, 1_000_000n);
+  await openBetween(mesh, alice, bob, 1_000_000n, 0n);
   const { invoice, paymentHash } = await mesh.outcome(nodeApi(bob.node)[method]({ amountMsat: 200_000_000n }));
   flipInFile(bob.node.database, 'invoices', bytesOf(paymentHash));
   await mesh.outcome(alice.node.payments.pay({ invoice: invoice! }));
