@@ -5,7 +5,7 @@ import { readCommitFile } from '../../adapters/sqlite/commit-file.ts';
 import { ConnectedDatabase } from '../../adapters/sqlite/connected-database.ts';
 import { openCheckedFile } from '../../adapters/sqlite/database-file.ts';
 import { requireLastCommit } from '../../adapters/sqlite/node-database.ts';
-import { damageOf } from '../../adapters/sqlite/repair.ts';
+import { damageOf, soundParts } from '../../adapters/sqlite/repair.ts';
 import { atOnce } from '../../common/runtime/slices.ts';
 import { acceptedNameOf, onDamagedRow, reportDamage, type DamagedRow } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
@@ -66,15 +66,18 @@ export function findingsOf(
   { accepted, accept }: Acceptance = {},
 ): Finding[] {
   onProgress(0, 1);
-  // This throws if a restart could not repair the file.
+  // Both `damageOf` and the reading of the sound parts throw if a restart could not repair the file.
   const damage = damageOf(database);
-  if (damage !== undefined)
+  if (damage !== undefined) {
+    const parts = soundParts(database, damage, new CoveredTables(database, NODE_CHECKSUMS));
+    while (parts.next().done !== true);
     return [
       failed(
         `${DATABASE_FILE} is damaged: ${damage.finding}`,
         `restart the node, which repairs this, and repeat the check; ${CHECK_DISK}`,
       ),
     ];
+  }
   const damaged = new Map<string, DamagedRow>();
   const stop = onDamagedRow(database, (row) => {
     // A reader may reject a row that the node will correct before it reads it.

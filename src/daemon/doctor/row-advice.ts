@@ -3,14 +3,17 @@
 const RECORD = 'nothing needs doing: lists and totals leave the row out, and say so';
 const CACHE = 'nothing needs doing: the node works without the row';
 const WALLET =
-  'compare `runnel utxos` with a block explorer, and run `runnel freezeutxo` for a UTXO that is wrong; if funds are missing, a restore from the seed finds them (docs/operating/backup.md); with a validating signer, never give the node the seed: `runnel signer status` shows the true balance';
+  'compare `runnel utxos` with a block explorer, and freeze a wrong UTXO with `runnel freezeutxo <txid>:<index>` before you withdraw; "Damaged rows" in docs/operating/backup.md says how to correct its amount; if funds are still missing, a restore from the seed finds them, but closes all channels; with a validating signer, never give the node the seed: `runnel signer status` shows the true balance';
 
 const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
   [
     /^channels$/,
-    'restart the node, which rebuilds an open channel from its journal; the node reads a closed channel from its journal too, or else leaves it out of lists and the ledger',
+    'restart the node, which rebuilds an open channel from its journal; if that journal is listed here too, close the channels first, since the node may not start again; the node reads a closed channel from its journal too, or else leaves it out of lists and the ledger',
   ],
-  [/^journal$/, 'the channel works, but its audit file cannot be exported until the journal is pruned past this row'],
+  [
+    /^journal$/,
+    'the channel works, but its audit file cannot be exported until the journal is pruned past this row; if the channel is open, consider closing it, since the node needs the journal to repair further damage to the channel',
+  ],
   [
     /^past_htlcs$/,
     'close the channel cooperatively, since a penalty could not claim this HTLC; the first number in the name is the index of the channel',

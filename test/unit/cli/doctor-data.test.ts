@@ -75,6 +75,19 @@ it('fails for a database that the node would refuse as an earlier copy', async (
   });
 });
 
+it('does not advise a restart for a row that a repair could not read', async () => {
+  const path = join(dataDir, 'runnel.db');
+  const database = openDatabase({ path });
+  database.execute("CREATE TABLE notes (text TEXT) STRICT; INSERT INTO notes VALUES ('a note')");
+  database.close();
+  const bytes = readFileSync(path);
+  // The row's header now declares a longer text than the row has.
+  bytes[bytes.indexOf('a note') - 1]! ^= 0x40;
+  writeFileSync(path, bytes);
+  const { status, stdout } = await runnel('doctor', '--data');
+  expect([status, stdout]).toEqual([1, expect.stringContaining('close its channels before you stop it')]);
+});
+
 it('names a folder that is missing, and a node that is on another machine', async () => {
   const missing = await runnel('--datadir', join(dataDir, 'typo'), 'doctor', '--recover-archive');
   expect([missing.status, missing.stderr, readdirSync(dataDir)]).toEqual([1, expect.stringContaining('typo'), []]);
