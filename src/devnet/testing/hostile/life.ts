@@ -227,7 +227,10 @@ class Life {
     const lasting = async (list: (owner: Owner) => Wait[], wait: () => Promise<void>): Promise<string[]> => {
       const before = honest.flatMap(list);
       if (before.length === 0) return [];
+      const { crashes } = world.victim.self.mishaps;
       await wait();
+      // A flipped bit can still stop the victim. A node counts a wait in memory, so its next process begins anew.
+      if (world.victim.self.mishaps.crashes > crashes) await wait();
       return stuckFaults(before, honest.flatMap(list));
     };
     const waitForBlocks = async (): Promise<void> => {
