@@ -8,6 +8,7 @@ import { BACKUP_FILE } from '../../adapters/files/backup-file.ts';
 import { writeFileDurably } from '../../adapters/files/files.ts';
 import { lockDataFolder } from '../../adapters/files/lock.ts';
 import { writeSeedFile } from '../../adapters/files/seed-file.ts';
+import { commitPathOf } from '../../adapters/sqlite/commit-file.ts';
 import { CountedDatabase } from '../../adapters/sqlite/counted-database.ts';
 import { openDatabase } from '../../adapters/sqlite/sqlite-database.ts';
 import { seedFromMnemonic } from '../../bitcoin/keys/mnemonic.ts';
@@ -58,7 +59,10 @@ export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, 
     writeSeedFile(folder, mnemonic, { passphrase, randomBytes: (size) => new Uint8Array(randomBytes(size)) });
     writePairing(folder, pairingOf(seed, network, descriptor));
     if (restored?.backup !== undefined) writeFileDurably(join(folder, BACKUP_FILE), restored.backup);
-    const file = openDatabase({ path: join(folder, SIGNER_DATABASE_FILE), pageBytes: PAGE_BYTES });
+    const path = join(folder, SIGNER_DATABASE_FILE);
+    // The commit file of a lost signer would make the new database look like an earlier copy.
+    rmSync(commitPathOf(path), { force: true });
+    const file = openDatabase({ path, pageBytes: PAGE_BYTES });
     // This binds the database to the seed.
     const database = new CountedDatabase(file, hexOf(node.nodeId), () => {});
     try {
