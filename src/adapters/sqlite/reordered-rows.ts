@@ -32,18 +32,20 @@ function inOrder(database: Database, table: string, rowids: readonly bigint[]): 
   const follows = (low: bigint | undefined, high: bigint | undefined): boolean =>
     low === undefined || high === undefined || low < high;
   const breaks = [...rowids.keys()].filter((place) => !follows(rowids[place], rowids[place + 1]));
-  const [first] = breaks;
-  if (first === undefined) return rowids;
-  const candidates = (breaks.length === 1 ? [first, first + 1] : [])
+  // An outdated page may still have a row that has since moved to the next page.
+  const distinct = `SELECT DISTINCT * FROM (SELECT _rowid_ AS id_sat, * FROM "${table}" NOT INDEXED LIMIT 2 OFFSET ?)`;
+  const isFlip = breaks.length === 1 && database.all(`SELECT 1 FROM (${distinct})`, breaks[0]).length === 2;
+  const candidates = (isFlip ? breaks.flatMap((place) => [place, place + 1]) : [])
     .flatMap((place) => BITS.map((bit) => ({ place, rowid: (rowids[place] ?? 0n) ^ bit })))
     .filter(({ place, rowid }) => follows(rowids[place - 1], rowid) && follows(rowid, rowids[place + 1]));
-  // Where funds depend on the rowid, a checksum names it. Other rowids only order the rows, and rarely have gaps.
+  // Where funds depend on the rowid, a checksum names it. Other rowids only order the rows, and rarely have gaps. Without
+  // either sign, the page may be outdated and lack rows.
   const sql = 'SELECT 1 FROM row_checksums WHERE list IN (?, ?) AND k0_u64 = ?';
   const isNamed = (rowid: bigint): boolean =>
     hasTable(database, 'row_checksums') && database.get(sql, table, table + LAZY, rowid) !== undefined;
   const isBesideAnother = ({ place, rowid }: { place: number; rowid: bigint }): boolean =>
     rowids[place - 1] === rowid - 1n || rowids[place + 1] === rowid + 1n;
-  const found = candidates.find(({ rowid }) => isNamed(rowid)) ?? candidates.find(isBesideAnother) ?? candidates[0];
+  const found = candidates.find(({ rowid }) => isNamed(rowid)) ?? candidates.find(isBesideAnother);
   if (found === undefined) throw damagedError(database.path, `the rows of its table ${table} are out of order`);
   return rowids.with(found.place, found.rowid);
 }

@@ -43,15 +43,14 @@ export function damageOf(database: Database): Damage | undefined {
   const trees = database.all<{ root: number; type: string; name: string }>(
     'SELECT rootpage AS root, type, name FROM sqlite_schema',
   );
-  const tablesIn = (lines: readonly string[]): string[] =>
-    [...new Set(lines.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))].flatMap((root) => {
-      const tree = trees.find((each) => each.root === Number(root));
-      return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
-    });
-  const tables = tablesIn(findings);
-  const unreadable = tablesIn(findings.filter((line) => !/: Rowid -?\d+ out of order$/.test(line)));
-  // Several such findings may mean that a page is outdated, and lacks rows.
-  const isOneRowid = unreadable.length === 0 && findings.filter((line) => line.startsWith('Tree ')).length === 1;
+  // Two trees share their root, so a copy would give one of them the rows of the other.
+  if (findings.some((line) => line.startsWith('2nd reference'))) throw damagedError(database.path, finding);
+  const tables = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))].flatMap((root) => {
+    const tree = trees.find((each) => each.root === Number(root));
+    return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
+  });
+  // Further findings may mean that a page is outdated, and lacks rows.
+  const isOneRowid = findings.length === 1 && /^Tree .*: Rowid -?\d+ out of order$/.test(finding);
   const disordered = isOneRowid ? tables.filter((name) => name !== 'sqlite_schema') : [];
   const lost = tables.find((name) => !CACHE.test(name) && name !== 'journal' && !disordered.includes(name));
   if (lost !== undefined) throw damagedError(database.path, `its table ${lost} cannot be read`);
