@@ -88,9 +88,9 @@ export class SuspectUtxos {
 
   /** Call this before each round. A UTXO is compared anew in each block, so that no mistake about it lasts. */
   begin({ claims, height }: Round): void {
-    if (height !== this.#height) [this.#height, this.#wrong] = [height, []];
+    if (height !== this.#height) [this.#height, this.#wrong, this.#verified] = [height, [], []];
     for (const key of this.#byClaim.keys()) if (!claims.has(key)) this.#byClaim.delete(key);
-    if (claims.size === 0) [this.#verified, this.#invalid, this.#unsplittable] = [[], [], []];
+    if (claims.size === 0) [this.#invalid, this.#unsplittable] = [[], []];
   }
 
   /**
