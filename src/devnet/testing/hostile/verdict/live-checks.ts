@@ -72,14 +72,14 @@ export class LiveChecks {
 
   /** Lets an honest neighbour pay the victim, and then another honest neighbour through the victim. */
   async smallPayment(): Promise<void> {
-    const { neighbours, payments, victim } = this.#world;
+    const { neighbours, payments } = this.#world;
     const [from, to] = neighbours.filter((peer) => this.#isIdle(peer));
     if (from === undefined) return;
     const amountMsat = toMsat(SMALL.sat);
     await this.#try([from], `a payment from ${from.name}`, () => payments.receive(from, amountMsat, 1, SMALL.blocks));
     // The owner may switch forwarding off, and a node forwards only if it could pay for two plain force closes.
     if (to === undefined || this.#world.effects.setPolicy > 0) return;
-    if (victim.node.wallet.availableForFeesSat() < 2n * SMALL.sat) return;
+    if (this.#lacksFees) return;
     await this.#try([from, to], `a forward from ${from.name} to ${to.name}`, () =>
       payments.forward(from, to, amountMsat, 1, SMALL.blocks, { answer: 'fulfill', after: 0 }),
     );
@@ -99,8 +99,14 @@ export class LiveChecks {
     if (removal() === undefined && peers[0]?.spendableMsat === 0n) return;
     // HTLCs of an earlier move may have arrived just before this payment.
     if (removal() !== 'fulfilled' && this.#mayRefuse(peers)) return;
+    // A channel that the victim was just selling may have taken its last UTXO.
+    if (removal() !== 'fulfilled' && peers.length > 1 && this.#lacksFees) return;
     world.note('smallPayment');
     if (removal() !== 'fulfilled') this.faults.add(`${world.victim.name} refused ${what} of ${SMALL.sat} sat`);
+  }
+
+  get #lacksFees(): boolean {
+    return this.#world.victim.node.wallet.availableForFeesSat() < 2n * SMALL.sat;
   }
 
   #isIdle(peer: Neighbour): boolean {
