@@ -43,8 +43,7 @@ export class FaultyDisk {
       const skipsIndexes =
         move.isRunning === true && move.skipsIndexes === true && database instanceof ConnectedDatabase;
       if ((skipsIndexes ? applyFlipToRow(database, flip) : applyFlips(database, [flip])) > 0) this.#flip = flip;
-      // A daemon's start copies the tables of such a file into a new one.
-      if (skipsIndexes) victim.self.repair = () => void (victim.self.database = victim.self.copyDatabase());
+      if (skipsIndexes && this.#flip !== undefined) victim.self.repair = () => this.#copyTables(flip);
     }
     if (!victim.self.isUp)
       await victim.start().catch((error: unknown) => {
@@ -73,6 +72,15 @@ export class FaultyDisk {
   check(): void {
     const { victim } = this.#world;
     if (this.#flip !== undefined && victim.self.isUp) atOnce(victim.node.database.check({ withLazy: true }));
+  }
+
+  /** A daemon's start copies the tables of a file with a stale index into a new one. */
+  #copyTables(flip: Flip): void {
+    const { self } = this.#world.victim;
+    self.database = self.copyDatabase();
+    // A daemon copies a text byte by byte, but this copy has replaced an invalid character.
+    const where = `typeof("${flip.column}") = 'text' AND instr("${flip.column}", char(65533))`;
+    applyFlips(self.database, [{ ...flip, where }]);
   }
 
   #draw({ draw, ...wanted }: Action<'flipBit'>): Flip | undefined {
