@@ -143,9 +143,10 @@ async function expectEnd(daemon: Program, status: number, why: RegExp): Promise<
   expect(existsSync(join(dataDir, 'api'))).toBe(false);
 }
 
-/** Every file of the folder with the hash of its bytes; the lock and SQLite's shared memory hold nothing. */
+/** Every file of the folder with the hash of its bytes; the lock, SQLite's shared memory and an empty log hold nothing. */
 function bytesOf(path: string): Record<string, string> {
-  const names = readdirSync(path).filter((name) => !/^runnel\.(lock|pid)|-shm$/.test(name));
+  const isEmptyLog = (name: string): boolean => name.endsWith('-wal') && statSync(join(path, name)).size === 0;
+  const names = readdirSync(path).filter((name) => !/^runnel\.(lock|pid)|-shm$/.test(name) && !isEmptyLog(name));
   const hash = (name: string): string =>
     createHash('sha256')
       .update(readFileSync(join(path, name)))
