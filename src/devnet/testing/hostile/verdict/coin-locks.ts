@@ -36,7 +36,7 @@ export class CoinLocks {
 
   /** Must be called whenever time has passed. A start of the node begins its minutes anew. */
   watch(blocks: Blocks, signals: Signals): void {
-    const { name, node, isChainAway, mishaps } = this.#self;
+    const { name, node, isChainAway, isChainBehind, mishaps } = this.#self;
     const { options } = node;
     const before = this.#since;
     const note = (what: string, now: number, patience: number): void => {
@@ -71,7 +71,7 @@ export class CoinLocks {
         const dueHeight = channel.data.openedAtHeight + waited;
         this.dueHeights = [...this.dueHeights, dueHeight];
         // The node may not have seen the last block yet.
-        if (blocks.height >= dueHeight && !isChainAway)
+        if (blocks.height >= dueHeight && !isChainAway && !isChainBehind)
           note(`for over ${waited} blocks in channel ${index}`, blocks.height, options.chain.light ? LIGHT_BLOCKS : 0);
       }
     }
