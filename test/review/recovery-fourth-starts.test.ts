@@ -97,6 +97,18 @@ it('does not start a signer without its daily usage after a bit of a root page n
   expect(outcome).toBeOneOf(['storage_damaged', [{ amount_msat: 1_000_000n }]]);
 });
 
+it('does not start a signer whose file has a page that no table uses, since a table may lack its rows', async () => {
+  const { folder, startAndStop } = await newSigner();
+  const path = join(folder, SIGNER_DATABASE_FILE);
+  const file = readFileSync(path);
+  // The file's header has the size of a page at offset 16, and the number of pages at 28.
+  const bytes = Buffer.concat([file, Buffer.alloc(file.readUInt16BE(16))]);
+  bytes.writeUInt32BE(file.readUInt32BE(28) + 1, 28);
+  writeFileSync(path, bytes);
+  await expect(startAndStop()).rejects.toThrow('never used');
+  expect(readFileSync(path).equals(bytes)).toBe(true);
+});
+
 it('starts a light node after a bit of a root page number has flipped in `chain.db`', () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'runnel-headers-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));

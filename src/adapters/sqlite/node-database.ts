@@ -48,7 +48,7 @@ export function openNodeDatabase(path: string, pageBytes: number, rules: Checksu
   undoHalfAdoption(path);
   const hasLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0;
   const doubt = inspectFile(path, false, (file) => doubtOf(new ConnectedDatabase(file, path, true), hasLog));
-  const repaired = repairFile(path, rules, isLiveSound);
+  const repaired = repairFile(path, rules, { looksSound: isLiveSound });
   const database = new ConnectedDatabase(openCheckedFile(path, false, pageBytes), path, false, noteDamage);
   try {
     recover(database);
@@ -60,14 +60,21 @@ export function openNodeDatabase(path: string, pageBytes: number, rules: Checksu
   }
 }
 
+interface RepairOptions {
+  /** A quick check for the tables that are too large for a whole one. */
+  readonly looksSound?: (file: Database) => boolean;
+  /** Refuses a file whose copy might lack rows. */
+  readonly needsAllRows?: boolean;
+}
+
 /**
  * Replaces a damaged file with a repaired copy, and then describes the damage. Throws `StorageError` if it cannot be
- * repaired. `looksSound` is a quick check for the tables that are too large for a whole one.
+ * repaired.
  */
 export function repairFile(
   path: string,
   rules: ChecksumRules,
-  looksSound: (file: Database) => boolean = () => true,
+  { looksSound = () => true, needsAllRows = false }: RepairOptions = {},
 ): string | undefined {
   undoHalfAdoption(path);
   const damage = inspectFile(path, false, (connection) => {
@@ -77,7 +84,7 @@ export function repairFile(
     const isSound = (): boolean => looksSound(file) && atOnce(findSuspects(file, tables, false)).length === 0;
     const found = needsWholeCheck(file, 'integrity_check', isSound) ? damageOf(file) : undefined;
     if (found === undefined) return undefined;
-    if (saltOf(file) !== 0) throw damagedError(path, found.finding);
+    if (saltOf(file) !== 0 || (needsAllRows && found.hasUnusedPage === true)) throw damagedError(path, found.finding);
     copySoundParts(file, found, tables);
     return found;
   });

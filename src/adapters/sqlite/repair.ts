@@ -26,6 +26,8 @@ export interface Damage {
   readonly isJournalHit: boolean;
   /** The tables whose only damage is a rowid that is out of order. */
   readonly disordered: readonly string[];
+  /** True if a page belongs to no table or index. An outdated page can cause this, and a copy would then lack rows. */
+  readonly hasUnusedPage?: boolean;
 }
 
 /**
@@ -55,7 +57,8 @@ export function damageOf(database: Database): Damage | undefined {
   const lost = tables.find((name) => !CACHE.test(name) && name !== 'journal' && !disordered.includes(name));
   if (lost !== undefined) throw damagedError(database.path, `its table ${lost} cannot be read`);
   const isCacheHit = [finding, ...tables].some((text) => CACHE.test(text));
-  return { finding, isCacheHit, isJournalHit: tables.includes('journal'), disordered };
+  const hasUnusedPage = findings.some((line) => line.endsWith('never used'));
+  return { finding, isCacheHit, isJournalHit: tables.includes('journal'), disordered, hasUnusedPage };
 }
 
 function firstAnswer(database: Database, sql: string): string {

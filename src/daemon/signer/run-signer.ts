@@ -51,7 +51,8 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
   const release: (() => unknown)[] = [lockDataFolder(folder).release];
   try {
     const path = resolve(folder, SIGNER_DATABASE_FILE);
-    const repaired = repairFile(path, SIGNER_CHECKSUMS);
+    // A lost row could free a part of the daily limit.
+    const repaired = repairFile(path, SIGNER_CHECKSUMS, { needsAllRows: true });
     const database = openStorage(path, hexOf(keys.node.nodeId), ended.reject);
     release.push(() => database.close());
     // The owner may have changed the descriptor.

@@ -153,7 +153,13 @@ describe('the repair of a database', () => {
     ['NULL value in rates.time_ms', true, false],
   ])('takes %j for damage of a cache: %s, of a journal: %s', (findings, isCacheHit, isJournalHit) => {
     const damage = damageWith(() => `*** in database main ***\n${findings}`);
-    expect(damage).toEqual({ finding: findings.split('\n')[0], isCacheHit, isJournalHit, disordered: [] });
+    expect(damage).toEqual({
+      finding: findings.split('\n')[0],
+      isCacheHit,
+      isJournalHit,
+      disordered: [],
+      hasUnusedPage: false,
+    });
   });
 
   it('gives up on any other table, and takes no failing disk for damage', () => {
