@@ -95,9 +95,17 @@ const entriesOf = (database: Database): SchemaEntry[] =>
 const definitions = (entries: readonly SchemaEntry[]): SchemaEntry[] =>
   entries.filter(({ name }) => !name.startsWith('sqlite_'));
 
+const primaryKeyOf = (database: Database, table: string): string[] =>
+  database
+    .all<{ name: string }>('SELECT name FROM pragma_table_info(?) WHERE pk ORDER BY pk', table)
+    .map(({ name }) => name);
+
 function tableImage(database: Database, { name, sql }: SchemaEntry): TableImage[] {
-  const rowid = /\bWITHOUT ROWID\b/i.test(sql) ? '' : `_rowid_ AS ${ROWID}, `;
-  const rows = database.all<Record<string, SqlValue>>(`SELECT ${rowid}* FROM ${quoted(name)}`);
+  const hasRowid = !/\bWITHOUT ROWID\b/i.test(sql);
+  const rowid = hasRowid ? `_rowid_ AS ${ROWID}, ` : '';
+  // Without this order, SQLite may answer from an index that has all columns, and so hide the damage of a row.
+  const key = hasRowid ? '_rowid_' : primaryKeyOf(database, name).map(quoted).join();
+  const rows = database.all<Record<string, SqlValue>>(`SELECT ${rowid}* FROM ${quoted(name)} ORDER BY ${key}`);
   if (rows[0] === undefined) return [];
   const columns = Object.keys(rows[0]).map((column) => (column === ROWID ? '_rowid_' : column));
   // `_u64` columns are read as unsigned but must be written as signed, so convert their values back.

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { BLANK_IMAGE, imageOf, restoreImage } from '../../../../src/adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { u64, type Database } from '../../../../src/common/storage/database.ts';
+import { applyFlipToRow } from '../../../../src/devnet/testing/hostile/faults/bit-flips.ts';
 
 const SCHEMA = `
   CREATE TABLE child (parent INTEGER REFERENCES parent ON DELETE CASCADE, id_u64 INTEGER, data BLOB, share REAL);
@@ -51,4 +52,14 @@ it('the blank image leaves nothing, and a damaged one changes nothing', () => {
   expect(imageOf(database)).toEqual(image);
   restoreImage(database, BLANK_IMAGE);
   expect(imageOf(database)).toEqual(BLANK_IMAGE);
+});
+
+it('an image has the value of a damaged row, and not that of an index with the same columns', () => {
+  const database = openDatabase({ path: ':memory:' });
+  const sql = `CREATE TABLE pairs (a INTEGER, b INTEGER, PRIMARY KEY (a, b)) WITHOUT ROWID;
+    CREATE INDEX pairs_by_b ON pairs (b);
+    INSERT INTO pairs VALUES (1, 2);`;
+  database.migrate('test', [{ name: 'all', sql }]);
+  applyFlipToRow(database, { table: 'pairs', column: 'b', value: '6', where: 'a = 1', name: 'pairs.b' });
+  expect(imageOf(database).tables.find(({ name }) => name === 'pairs').rows).toEqual([[1, 6]]);
 });
