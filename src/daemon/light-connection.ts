@@ -5,7 +5,7 @@ import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { TcpBitcoinTransport } from '../adapters/bitcoin-p2p/tcp-transport.ts';
 import { isPublicAddress } from '../adapters/lightning-address/public-address.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
-import { repairFile } from '../adapters/sqlite/node-database.ts';
+import { repairFile } from '../adapters/sqlite/repair-file.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
 import { LightChain } from '../bitcoin/light/light-chain.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { repairFile } from '../../src/adapters/sqlite/node-database.ts';
+import { repairFile } from '../../src/adapters/sqlite/repair-file.ts';
 import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import type { Database } from '../../src/common/storage/database.ts';
 

@@ -1,12 +1,10 @@
 /** Opens the SQLite database of a node that does not use PostgreSQL, and checks whether the database may be stale. */
 import { existsSync, statSync } from 'node:fs';
 import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
-import { atOnce } from '../../common/runtime/slices.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
-import { AFTER_DAMAGE, damagedError } from '../../common/storage/errors.ts';
+import { AFTER_DAMAGE } from '../../common/storage/errors.ts';
 import { hasHadFunds, hasTable, lastCommitOf, type LastCommit } from '../../common/storage/last-commit.ts';
-import { CoveredTables, type ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
-import { findSuspects } from '../../common/storage/row-checksums/find-damage.ts';
+import type { ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
 import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
 import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
 import { commitPathOf, readCommitFile, type NotedCommit } from './commit-file.ts';
@@ -15,8 +13,9 @@ import { CountedDatabase } from './counted-database.ts';
 import { inspectFile, openCheckedFile } from './database-file.ts';
 import { isAsStamped } from './file-stamp.ts';
 import { recover, redoPathOf, saltOf } from './redo-log.ts';
-import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.ts';
-import { needsWholeCheck, noteDamage } from './start-check.ts';
+import { repairFile } from './repair-file.ts';
+import { undoHalfAdoption } from './repair.ts';
+import { noteDamage } from './start-check.ts';
 
 /**
  * Pairs of queries that detect a damaged index. At startup, we use indexes to find the unfinished payments, forwards
@@ -58,37 +57,6 @@ export function openNodeDatabase(path: string, pageBytes: number, rules: Checksu
     database.close();
     throw error;
   }
-}
-
-interface RepairOptions {
-  /** A quick check for the tables that are too large for a whole one. */
-  readonly looksSound?: (file: Database) => boolean;
-  /** Refuses a file whose copy might lack rows. */
-  readonly needsAllRows?: boolean;
-}
-
-/**
- * Replaces a damaged file with a repaired copy, and then describes the damage. Throws `StorageError` if it cannot be
- * repaired.
- */
-export function repairFile(
-  path: string,
-  rules: ChecksumRules,
-  { looksSound = () => true, needsAllRows = false }: RepairOptions = {},
-): string | undefined {
-  undoHalfAdoption(path);
-  const damage = inspectFile(path, false, (connection) => {
-    const file = new ConnectedDatabase(connection, path, true);
-    const tables = new CoveredTables(file, rules);
-    // A flipped bit in a large table may have broken its order or an index, which only a copy repairs.
-    const isSound = (): boolean => looksSound(file) && atOnce(findSuspects(file, tables, false)).length === 0;
-    const found = needsWholeCheck(file, 'integrity_check', isSound) ? damageOf(file) : undefined;
-    if (found === undefined) return undefined;
-    if (saltOf(file) !== 0 || (needsAllRows && found.hasUnusedPage === true)) throw damagedError(path, found.finding);
-    copySoundParts(file, found, tables);
-    return found;
-  });
-  return damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;
 }
 
 /**

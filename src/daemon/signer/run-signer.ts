@@ -9,7 +9,7 @@ import { backupFileIn } from '../../adapters/files/backup-file.ts';
 import { lockDataFolder } from '../../adapters/files/lock.ts';
 import { readCommitFile } from '../../adapters/sqlite/commit-file.ts';
 import { CountedDatabase } from '../../adapters/sqlite/counted-database.ts';
-import { repairFile } from '../../adapters/sqlite/node-database.ts';
+import { repairFile } from '../../adapters/sqlite/repair-file.ts';
 import { openDatabase } from '../../adapters/sqlite/sqlite-database.ts';
 import { TcpTowerTransport } from '../../adapters/tcp/tower-transport.ts';
 import { CHAIN_HASHES } from '../../bitcoin/chain/chain-hashes.ts';
