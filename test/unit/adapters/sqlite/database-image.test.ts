@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { ConnectedDatabase } from '../../../../src/adapters/sqlite/connected-database.ts';
 import { BLANK_IMAGE, imageOf, restoreImage } from '../../../../src/adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { u64, type Database } from '../../../../src/common/storage/database.ts';
@@ -55,11 +56,11 @@ it('the blank image leaves nothing, and a damaged one changes nothing', () => {
 });
 
 it('an image has the value of a damaged row, and not that of an index with the same columns', () => {
-  const database = openDatabase({ path: ':memory:' });
+  const database = openDatabase({ path: ':memory:' }) as ConnectedDatabase;
   const sql = `CREATE TABLE pairs (a INTEGER, b INTEGER, PRIMARY KEY (a, b)) WITHOUT ROWID;
     CREATE INDEX pairs_by_b ON pairs (b);
     INSERT INTO pairs VALUES (1, 2);`;
   database.migrate('test', [{ name: 'all', sql }]);
   applyFlipToRow(database, { table: 'pairs', column: 'b', value: '6', where: 'a = 1', name: 'pairs.b' });
-  expect(imageOf(database).tables.find(({ name }) => name === 'pairs').rows).toEqual([[1, 6]]);
+  expect(imageOf(database).tables.find(({ name }) => name === 'pairs')?.rows).toEqual([[1, 6]]);
 });
