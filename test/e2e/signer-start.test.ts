@@ -9,9 +9,14 @@ import { descriptorOf } from '../../src/devnet/testing/simulated/validating-sign
 import { Program } from '../harness/cli/program.ts';
 import { runnelIn } from '../harness/cluster/signer.ts';
 
+function newFolder() {
+  const folder = mkdtempSync(join(tmpdir(), 'runnel-signer-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
 it('a signer opens its encrypted seed, and keeps waiting for a bitcoind that is down', async () => {
-  const parent = mkdtempSync(join(tmpdir(), 'runnel-signer-'));
-  onTestFinished(() => rmSync(parent, { recursive: true }));
+  const parent = newFolder();
   const [folder, passphrase, cookie] = [join(parent, 'signer'), join(parent, 'passphrase'), join(parent, 'cookie')];
   writeFileSync(passphrase, 'correct horse\n');
   writeFileSync(cookie, 'user:password');
@@ -31,4 +36,17 @@ it('a signer opens its encrypted seed, and keeps waiting for a bitcoind that is 
   // With status 2, systemd does not try again.
   writeFileSync(passphrase, 'wrong horse\n');
   expect(await runnelIn(folder, 'signer', 'run')).toEqual({ status: 2, said: expect.stringContaining('passphrase') });
+});
+
+it.each([
+  ['a passphrase', '--restore-seed'],
+  ['the words', '--restore-backup'],
+])('shows how to restore a signer, and not how to make a new one, if a restore lacks %s', async (_, flag) => {
+  const parent = newFolder();
+  const words = join(parent, 'words');
+  writeFileSync(words, `${'abandon '.repeat(23)}art`);
+  const terms = ['--network', 'regtest', '--descriptor', descriptorOf('owner'), flag, words];
+  const { status, said } = await runnelIn(join(parent, 'signer'), 'signer', 'init', ...terms);
+  expect([status, said]).toEqual([2, expect.stringContaining('--restore-seed words.txt --restore-backup')]);
+  expect(said).not.toContain('--words-out');
 });

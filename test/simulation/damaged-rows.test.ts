@@ -50,7 +50,7 @@ describe('a damaged record', () => {
       { status: 'failed', message: `${skippedRows[0]}: the route of one of its parts cannot be decoded`, advice },
       {
         status: 'warning',
-        message: 'the node cannot repair the 1 row above',
+        message: `a restart does not remove the damage of 1 row: ${skippedRows[0]}`,
         advice: expect.stringContaining('--accept-damage'),
       },
     ]);

@@ -71,7 +71,7 @@ export const alarmAdvice = {
     'check the disk; a restart repairs indexes, the journal table and the gossip tables; if any other table is damaged, the node will not start again, so close its channels first; with failover, see "Damaged tables" in docs/operating/failover.md',
   /** The database was damaged, and was repaired at startup. */
   storage_repaired:
-    'check the disk, and if it is faulty, stop the node and move its whole data folder to another disk; if there is a file runnel.db.damaged, you may delete it, but never restore it',
+    'check the disk, and if it is faulty, stop the node and move its whole data folder to another disk; you may delete runnel.db.damaged and runnel.db.damaged-wal if they exist, but never restore them',
   /** An unrecognised transaction has spent a funding output, or a funding transaction was reorged out. */
   funding_lost:
     'see `runnel channel` for the transaction that spent the funding output, and open no other channel with this peer',

@@ -110,20 +110,21 @@ export function findingsOf(
   if (rows.length === 0) return [ok(`no damage was found in ${counted(done, 'row')}${apart}`)];
   // A restart rebuilds an open channel, and accepting its name would hide later damage.
   const open = new Set(namesOf(database, "SELECT 'channels/' || channel_index AS name FROM channels WHERE ended = 0"));
-  const names = rows.filter((row) => isAcceptable(row) && !open.has(row.name)).map(acceptedNameOf);
+  const lasting = rows.filter((row) => isAcceptable(row) && !open.has(row.name));
   const findings = [...new Set(rows.map(({ table }) => table))].flatMap((table) =>
     ofTable(
       rows.filter((row) => row.table === table),
       accept !== undefined && !isNeededToStart(table) ? warning : failed,
     ),
   );
-  if (names.length === 0) return findings;
-  accept?.(names);
-  const count = counted(names.length, 'row');
+  if (lasting.length === 0) return findings;
+  accept?.(lasting.map(acceptedNameOf));
+  const count = counted(lasting.length, 'row');
+  const names = lasting.slice(0, MAX_LISTED).map(({ name }) => name);
   const next = accept
     ? warning(`you have accepted the damage of ${count}`, 'restart the node to clear its alarms')
     : warning(
-        `the node cannot repair the ${count} above`,
+        `a restart does not remove the damage of ${count}: ${names.join(', ')}${lasting.length > MAX_LISTED ? ', …' : ''}`,
         'once you have followed the advice, run `runnel doctor --accept-damage`',
       );
   return [...findings, next];

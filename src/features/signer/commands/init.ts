@@ -21,8 +21,9 @@ import { birthdayOf, birthHeightOn } from '../../../lightning/backup/birthday.ts
 import { feerateCapAt, maxHtlcsOf, maxLossOf } from '../max-loss.ts';
 import { maxLossText } from './max-loss-text.ts';
 
-const EXAMPLE =
-  'runnel signer init --network signet --descriptor "wpkh(tpubDC…/0/*)" --no-passphrase --words-out words.txt';
+const COMMAND = 'runnel signer init --network signet --descriptor "wpkh(tpubDC…/0/*)" --no-passphrase';
+const NEW_SIGNER = `${COMMAND} --words-out words.txt`;
+const RESTORE = `${COMMAND} --restore-seed words.txt --restore-backup channel.backup`;
 
 export async function initSigner(call: Parameters<LocalVerb['run']>[0]): Promise<void> {
   const { environment, ask, askSecret, err, out } = call.surroundings;
@@ -30,9 +31,9 @@ export async function initSigner(call: Parameters<LocalVerb['run']>[0]): Promise
   const { wordsOut, restoreSeed, restoreBackup, ...flags } = texts as Readonly<Record<string, string | undefined>>;
   const person = call.json || ask === undefined || askSecret === undefined ? undefined : { ask, askSecret, err };
   if (restoreSeed === undefined && (restoreBackup ?? flags.rescanFrom) !== undefined)
-    throw new UsageError('a restore needs --restore-seed, with a file that has the 24 words', EXAMPLE);
+    throw new UsageError('a restore needs --restore-seed, with a file that has the 24 words', RESTORE);
   if (person === undefined && (wordsOut ?? restoreSeed) === undefined)
-    throw new UsageError('expected --words-out <file> for the 24 words, since there is no terminal', EXAMPLE);
+    throw new UsageError('expected --words-out <file> for the 24 words, since there is no terminal', NEW_SIGNER);
   const [folder, wordsFile] = [signerFolder(call.namedDataDir), wordsOut && userPath(wordsOut)];
   expectNoSigner(folder, wordsFile);
   const written = restoreSeed === undefined ? undefined : readWrittenSeed(userPath(restoreSeed));
@@ -48,7 +49,8 @@ export async function initSigner(call: Parameters<LocalVerb['run']>[0]): Promise
   const notes = { problems: [], warnings: [] };
   const given = readPassphrase(settings.passphraseFile, environment.RUNNEL_PASSPHRASE, notes);
   if (notes.problems.length > 0) throw new ConfigError(notes.problems);
-  const passphrase = await choosePassphrase(given.passphrase, wantsPassphrase !== false, person, EXAMPLE);
+  const example = written === undefined ? NEW_SIGNER : RESTORE;
+  const passphrase = await choosePassphrase(given.passphrase, wantsPassphrase !== false, person, example);
   const birthHeight = network === 'main' ? birthHeightOn(network) : undefined;
   const mnemonic = written?.words ?? (await newWords(wordsFile === undefined ? person : undefined, birthHeight));
   const restored = written && { backup };
