@@ -96,6 +96,22 @@ it.each([
   expect([outcome.faults, outcome.tolerated, outcome.effects?.flipBit], outcome.story).toEqual([[], [], 1]);
 });
 
+it.each(
+  ['chain_tip', 'wallet_state', 'reserve_feerate'].flatMap((table) => [
+    [table, false] as const,
+    [table, true] as const,
+  ]),
+)('corrects %s.id, although the flip has broken a CHECK constraint (running: %s)', async (table, isRunning) => {
+  const flip = { block: 1, kind: 'flipBit', draw: 1, isRunning, skipsIndexes: true, table, column: 'id' };
+  const outcome = await play([flip, ...PAYMENTS_AND_RESTART], async ({ victim: { self } }) =>
+    self.database
+      .all<{ integrity_check: string }>('PRAGMA integrity_check')
+      .map((row) => row.integrity_check)
+      .filter((finding) => finding !== 'ok'),
+  );
+  expect([outcome.faults, outcome.tolerated, outcome.effects?.flipBit], outcome.story).toEqual([[], [], 1]);
+});
+
 it.each(['hash', 'bytes'])('names a flipped %s of a header at a light node, and loses nothing', async (column) => {
   const members = [{ name: 'bob', isHonest: true, isLight: true, coinsSat: [] }];
   for (let draw = DRAW; draw < DRAW + 16 / STEP; draw++) {

@@ -96,7 +96,11 @@ export class CoveredTable {
    */
   makeWritable(database: Database): boolean {
     const sql = `PRAGMA integrity_check("${this.name}")`;
-    const isSound = (): boolean => database.get<{ integrity_check: string }>(sql)?.integrity_check === 'ok';
+    // The correction itself satisfies a CHECK constraint again. A start would not, since it inspects the file read-only,
+    // and SQLite then ignores such constraints.
+    const isHarmless = (finding: string): boolean => finding === 'ok' || finding.startsWith('CHECK constraint failed');
+    const isSound = (): boolean =>
+      database.all<{ integrity_check: string }>(sql).every((row) => isHarmless(row.integrity_check));
     if (this.#isBroken || isSound()) return !this.#isBroken;
     try {
       database.execute(`REINDEX "${this.name}"`);

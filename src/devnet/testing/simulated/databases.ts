@@ -30,7 +30,7 @@ export class DatabaseLoans {
     const loan: Loan = { database };
     this.#lent.push(loan);
     const isAtMark = database.rewind();
-    if (image !== undefined && (image !== marked || !isAtMark)) restoreImage(database, image);
+    if (image !== undefined && (image !== marked || !isAtMark)) load(database, image);
     loan.marked = image ?? migrate(database);
     database.mark();
     return database;
@@ -49,6 +49,13 @@ export class DatabaseLoans {
       else loan.database.close();
     }
   }
+}
+
+/** The image may have a flipped bit, which CHECK constraints do not stop on a disk. */
+function load(database: Database, image: DatabaseImage): void {
+  database.run('PRAGMA ignore_check_constraints = ON');
+  restoreImage(database, image);
+  database.run('PRAGMA ignore_check_constraints = OFF');
 }
 
 /** Prefers a database that began with this image: to rewind it costs a fraction of loading the image. */

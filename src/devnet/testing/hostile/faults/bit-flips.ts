@@ -70,9 +70,8 @@ function flipNumber(random: Seeded, type: string, text: string, isRowid: boolean
 }
 
 /**
- * Changes the values without triggers and foreign keys, which a flipped bit bypasses too. It leaves out a flip that
- * would break a CHECK or UNIQUE constraint, since SQLite's integrity check finds such a flip at startup. Returns
- * the number of flips that it has made.
+ * Changes the values without triggers, foreign keys and CHECK constraints, which a flipped bit bypasses too. It leaves out
+ * a flip that makes two keys equal, since only a file can hold that. Returns the number of flips that it has made.
  */
 export function applyFlips(database: Database, flips: readonly Flip[]): number {
   const tables = new Set(flips.map(({ table }) => table));
@@ -80,12 +79,14 @@ export function applyFlips(database: Database, flips: readonly Flip[]): number {
     .all<{ name: string; tbl_name: string; sql: string }>("SELECT * FROM sqlite_schema WHERE type = 'trigger'")
     .filter((trigger) => tables.has(trigger.tbl_name));
   return atomically(database, () => {
-    database.execute(`PRAGMA defer_foreign_keys = ON; ${triggers.map(({ name }) => `DROP TRIGGER ${name};`).join('')}`);
+    database.execute('PRAGMA defer_foreign_keys = ON; PRAGMA ignore_check_constraints = ON');
+    database.execute(triggers.map(({ name }) => `DROP TRIGGER ${name};`).join(''));
     const made = flips.filter(
       ({ table, column, value, where }) =>
         database.run(`UPDATE OR IGNORE ${table} SET "${column}" = ${value} WHERE ${where}`).changes > 0,
     );
-    database.execute(`${triggers.map(({ sql }) => `${sql};`).join('')} PRAGMA defer_foreign_keys = OFF`);
+    database.execute(triggers.map(({ sql }) => `${sql};`).join(''));
+    database.execute('PRAGMA defer_foreign_keys = OFF; PRAGMA ignore_check_constraints = OFF');
     return made.length;
   });
 }
