@@ -100,7 +100,8 @@ export class LiveChecks {
     // HTLCs of an earlier move may have arrived just before this payment.
     if (removal() !== 'fulfilled' && this.#mayRefuse(peers)) return;
     // A channel that the victim was just selling may have taken its last UTXO.
-    if (removal() !== 'fulfilled' && peers.length > 1 && this.#lacksFees) return;
+    const isRefused = removal() !== undefined && removal() !== 'fulfilled';
+    if (isRefused && peers.length > 1 && this.#lacksFees) return;
     world.note('smallPayment');
     if (removal() !== 'fulfilled') this.faults.add(`${world.victim.name} refused ${what} of ${SMALL.sat} sat`);
   }
