@@ -9,22 +9,35 @@ import { MAX_ORPHANS, originalOf } from '../../common/storage/row-checksums/find
 import { bytesOf, cellsIn, selectionOf, type Cell } from '../../common/storage/row-checksums/flipped-bit.ts';
 import { namesOf } from '../../common/storage/row-checksums/triggers.ts';
 import type { Statement } from '../../common/storage/statements.ts';
+import { hasRowid } from './file-damage.ts';
 
 const PAGE_ROWS = 1_000;
 
 /** Returns undefined if every checksum of the table has its row, so that the ordinary dump will do. */
 export function correctedRows(database: Database, table: CoveredTable): Iterable<Statement> | undefined {
-  const sql = 'SELECT checksum FROM row_checksums WHERE +list IN (?, ?)';
-  const entries = database.all<{ checksum: number }>(sql, table.name, table.name + LAZY);
-  const checksums = new Set(entries.map(({ checksum }) => checksum));
+  const checksums = checksumsOf(database, table);
   const orphans = new Set(checksums);
   for (const { bytes } of scan(database, table, `${table.bytes} AS bytes`, table.isCovered()))
     orphans.delete(crcOf((bytes as Uint8Array | null) ?? ''));
   return orphans.size === 0 ? undefined : inserts(database, table, checksums, [...orphans].slice(0, MAX_ORPHANS));
 }
 
-const hasRowid = (database: Database, { name }: CoveredTable): boolean =>
-  database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', name) === undefined;
+/** Returns true if the rows and the checksums of a table belong together, apart from one flipped bit. */
+export function hasAllCoveredRows(database: Database, table: CoveredTable): boolean {
+  const orphans = checksumsOf(database, table);
+  const sql = `SELECT ${selectionOf(table.columns)} FROM ${table.name} t NOT INDEXED WHERE +${table.isCovered()}`;
+  const unmatched = database
+    .all<Record<string, SqlValue>>(sql)
+    .map((values) => cellsIn(values, table.columns.length))
+    .filter((cells) => !orphans.delete(crcOf(bytesOf(cells))));
+  if (unmatched.length !== orphans.size || orphans.size > 1) return false;
+  return unmatched.every((cells) => [...orphans].some((checksum) => originalOf(cells, checksum) !== undefined));
+}
+
+function checksumsOf(database: Database, { name }: CoveredTable): Set<number> {
+  const sql = 'SELECT checksum FROM row_checksums WHERE +list IN (?, ?)';
+  return new Set(database.all<{ checksum: number }>(sql, name, name + LAZY).map(({ checksum }) => checksum));
+}
 
 /** A table without a rowid is read at once, since a row that is out of order would make us skip others. */
 function* scan(
@@ -33,8 +46,10 @@ function* scan(
   columns: string,
   where: string,
 ): Generator<Record<string, SqlValue>> {
+  // SQLite ignores NOT INDEXED for a table without a rowid.
+  if (!hasRowid(database, table.name))
+    return yield* database.all<Record<string, SqlValue>>(`SELECT ${columns} FROM ${table.source} WHERE +${where}`);
   const from = `FROM ${table.name} t NOT INDEXED WHERE +${where}`;
-  if (!hasRowid(database, table)) return yield* database.all<Record<string, SqlValue>>(`SELECT ${columns} ${from}`);
   const sql = `SELECT t.rowid AS rowid_sat, ${columns} ${from} AND t.rowid > ? ORDER BY t.rowid LIMIT ${PAGE_ROWS}`;
   for (let after: SqlValue | undefined = -(2n ** 63n); after !== undefined;) {
     const rows: Record<string, SqlValue>[] = database.all(sql, after);
@@ -53,7 +68,7 @@ function* inserts(
   const columns = [...table.columns, ...own.filter((name) => !table.columns.includes(name))];
   // An INTEGER PRIMARY KEY is the rowid, and may be the column that is corrected.
   const alias = "SELECT 1 FROM pragma_table_info(?) WHERE pk AND type = 'INTEGER'";
-  const keepsRowid = hasRowid(database, table) && (table.key.length > 1 || !database.get(alias, table.name));
+  const keepsRowid = hasRowid(database, table.name) && (table.key.length > 1 || !database.get(alias, table.name));
   const names = [...columns.map((name) => `"${name}"`), ...(keepsRowid ? ['rowid'] : [])].join();
   for (const values of scan(database, table, `${table.isCovered()} AS is_covered, ${selectionOf(columns)}`, '1')) {
     const stored = cellsIn(values, columns.length);

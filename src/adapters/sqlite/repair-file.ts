@@ -6,8 +6,9 @@ import { CoveredTables, type ChecksumRules } from '../../common/storage/row-chec
 import { findSuspects } from '../../common/storage/row-checksums/find-damage.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { inspectFile } from './database-file.ts';
+import { damageOf } from './file-damage.ts';
 import { saltOf } from './redo-log.ts';
-import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.ts';
+import { adoptCopy, copySoundParts, undoHalfAdoption } from './repair.ts';
 import { needsWholeCheck } from './start-check.ts';
 
 interface RepairOptions {
@@ -35,8 +36,9 @@ export function repairFile(
     const found = needsWholeCheck(file, 'integrity_check', isSound) ? damageOf(file) : undefined;
     if (found === undefined) return undefined;
     if (saltOf(file) !== 0 || (needsAllRows && found.hasUnusedPage === true)) throw damagedError(path, found.finding);
-    copySoundParts(file, found, tables);
-    return found;
+    return { finding: found.finding, short: copySoundParts(file, found, tables) };
   });
-  return damage && `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}`;
+  if (damage === undefined) return undefined;
+  const loss = damage.short === undefined ? '' : `; the repaired file lacks one row of ${damage.short}`;
+  return `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}${loss}`;
 }

@@ -1,74 +1,19 @@
-/**
- * Finds the damage in a database, and rebuilds the file if only indexes, caches and old journal entries are affected.
- */
+/** Rebuilds a damaged database as a new file, and puts that file in its place. */
 import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { damagedError, toStorageError } from '../../common/storage/errors.ts';
 import { hasTable } from '../../common/storage/last-commit.ts';
 import type { CoveredTables } from '../../common/storage/row-checksums/covered-table.ts';
-import { decodeStatements, runAgain, type Statement } from '../../common/storage/statements.ts';
+import type { Statement } from '../../common/storage/statements.ts';
 import { dump } from '../../features/failover/dump.ts';
 import { syncFolder } from '../files/files.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { correctedRows } from './corrected-rows.ts';
 import { openScratch } from './database-file.ts';
-import { reorderedRows } from './reordered-rows.ts';
-
-/** The tables that the node can repopulate: the network graph, liquidity estimates and exchange rates. */
-const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
-const MAX_FINDINGS = 1_000_000;
-
-export interface Damage {
-  /** The first problem reported by SQLite's integrity check. */
-  readonly finding: string;
-  readonly isCacheHit: boolean;
-  readonly isJournalHit: boolean;
-  /** The tables whose only damage is a rowid that is out of order. */
-  readonly disordered: readonly string[];
-  /** True if a page belongs to no table or index. An outdated page can cause this, and a copy would then lack rows. */
-  readonly hasUnusedPage?: boolean;
-}
-
-/**
- * Describes the database's damage, or returns undefined if there is none. Throws `StorageError` if the damage cannot be
- * repaired.
- */
-export function damageOf(database: Database): Damage | undefined {
-  // Read only the first result row of `integrity_check`. That row lists all the page-level problems, and fetching
-  // further rows from a damaged file may fail.
-  const findings = firstAnswer(database, `PRAGMA integrity_check(${MAX_FINDINGS})`)
-    .split('\n')
-    .filter((line) => !line.startsWith('***'));
-  const [finding = 'ok'] = findings;
-  if (finding === 'ok') return undefined;
-  const trees = database.all<{ root: number; type: string; name: string }>(
-    'SELECT rootpage AS root, type, name FROM sqlite_schema',
-  );
-  // Two trees share their root, so a copy would give one of them the rows of the other.
-  if (findings.some((line) => line.startsWith('2nd reference'))) throw damagedError(database.path, finding);
-  const tables = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))].flatMap((root) => {
-    const tree = trees.find((each) => each.root === Number(root));
-    return tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema');
-  });
-  // Further findings may mean that a page is outdated, and lacks rows.
-  const isOneRowid = findings.length === 1 && /^Tree .*: Rowid -?\d+ out of order$/.test(finding);
-  const disordered = isOneRowid ? tables.filter((name) => name !== 'sqlite_schema') : [];
-  const lost = tables.find((name) => !CACHE.test(name) && name !== 'journal' && !disordered.includes(name));
-  if (lost !== undefined) throw damagedError(database.path, `its table ${lost} cannot be read`);
-  const isCacheHit = [finding, ...tables].some((text) => CACHE.test(text));
-  const hasUnusedPage = findings.some((line) => line.endsWith('never used'));
-  return { finding, isCacheHit, isJournalHit: tables.includes('journal'), disordered, hasUnusedPage };
-}
-
-function firstAnswer(database: Database, sql: string): string {
-  try {
-    return String(Object.values(database.get(sql) ?? {})[0]);
-  } catch (error) {
-    if (!(error instanceof StorageError) || error.code !== 'storage_damaged') throw error;
-    return 'a row or an entry of an index cannot be read';
-  }
-}
+import { CACHE, hasRowid, isTableSound, type Damage } from './file-damage.ts';
+import { loadCopy } from './load-copy.ts';
+import { reorderedRows, rowsAsStored } from './reordered-rows.ts';
 
 const scratchOf = (path: string): string => `${path}.repairing`;
 const asideOf = (path: string): string => `${path}.damaged`;
@@ -83,27 +28,28 @@ export function soundParts(
   const covered = tables?.names() ?? [];
   const rowsOf = (name: string): Iterable<Statement> | undefined => {
     if (isEmptied(name)) return [];
-    if (disordered.includes(name)) return reorderedRows(database, name);
-    return tables && covered.includes(name) ? correctedRows(database, tables.get(name)) : undefined;
+    const table = covered.includes(name) ? tables?.get(name) : undefined;
+    if (disordered.includes(name)) return reorderedRows(database, name, table);
+    const corrected = table && correctedRows(database, table);
+    if (corrected !== undefined || hasRowid(database, name) || isTableSound(database, name)) return corrected;
+    return rowsAsStored(database, name);
   };
   return dump(database, rowsOf);
 }
 
 /**
- * Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid.
+ * Copies all tables into a new file beside the database. Leaves out one row that breaks a constraint, and then returns
+ * the name of its table. Throws `StorageError` if a row cannot be read, or if the node cannot do without an invalid one.
  */
-export function copySoundParts(database: Database, damage: Damage, tables?: CoveredTables): void {
+export function copySoundParts(database: Database, damage: Damage, tables?: CoveredTables): string | undefined {
   const path = scratchOf(database.path);
   rmSync(path, { force: true });
   const { page_size: pageBytes = 0 } = database.get<{ page_size: number }>('PRAGMA page_size') ?? {};
   const copy = new ConnectedDatabase(openScratch(path, pageBytes), path, false);
   try {
-    copy.run('PRAGMA foreign_keys = OFF');
-    for (const chunk of soundParts(database, damage, tables)) {
-      if (copy.transaction(() => runAgain(copy, decodeStatements(chunk))) !== undefined)
-        throw damagedError(database.path, 'one of its tables has an invalid row');
-    }
+    const short = loadCopy(database, copy, soundParts(database, damage, tables), tables);
     if (damage.isJournalHit) copyJournals(database, copy);
+    return short;
   } catch (error) {
     rmSync(path, { force: true });
     throw error;

@@ -6,8 +6,9 @@ import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { checkInBackground, checkTables } from '../../../../src/adapters/sqlite/background-check.ts';
 import { openFrozen } from '../../../../src/adapters/sqlite/database-file.ts';
+import { damageOf } from '../../../../src/adapters/sqlite/file-damage.ts';
 import { readRedoLog, recover, redo, saltOf } from '../../../../src/adapters/sqlite/redo-log.ts';
-import { copySoundParts, damageOf } from '../../../../src/adapters/sqlite/repair.ts';
+import { copySoundParts } from '../../../../src/adapters/sqlite/repair.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { StorageError, type Database } from '../../../../src/common/storage/database.ts';
 import { encodeStatements } from '../../../../src/common/storage/statements.ts';
@@ -212,9 +213,12 @@ describe('the repair of a database', () => {
     expect(existsSync(`${path}.repairing`)).toBe(false);
   });
 
-  it('gives up on a row that breaks a constraint of its table', () => {
+  it.each([
+    ['two rows that break a constraint', 't', '(0), (0)'],
+    ['a row of `last_commit` that breaks a constraint', 'last_commit', '(0)'],
+  ])('gives up on %s', (_, table, rows) => {
     const database = inMemory(
-      'CREATE TABLE t (n CHECK (n > 0)); PRAGMA ignore_check_constraints = ON; INSERT INTO t VALUES (0)',
+      `CREATE TABLE ${table} (n CHECK (n > 0)); PRAGMA ignore_check_constraints = ON; INSERT INTO ${table} VALUES ${rows}`,
     );
     expect(() =>
       copySoundParts(database, { finding: '', isCacheHit: false, isJournalHit: false, disordered: [] }),
