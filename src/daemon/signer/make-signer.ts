@@ -8,7 +8,7 @@ import { BACKUP_FILE } from '../../adapters/files/backup-file.ts';
 import { writeFileDurably } from '../../adapters/files/files.ts';
 import { lockDataFolder } from '../../adapters/files/lock.ts';
 import { writeSeedFile } from '../../adapters/files/seed-file.ts';
-import { commitPathOf } from '../../adapters/sqlite/commit-file.ts';
+import { commitPathOf, readCommitFile, writeCommitFile } from '../../adapters/sqlite/commit-file.ts';
 import { CountedDatabase } from '../../adapters/sqlite/counted-database.ts';
 import { openDatabase } from '../../adapters/sqlite/sqlite-database.ts';
 import { seedFromMnemonic } from '../../bitcoin/keys/mnemonic.ts';
@@ -52,6 +52,8 @@ export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, 
   const owner = { network, nodeId: node.nodeId, cipher };
   const channels = restored?.backup === undefined ? [] : decodeBackup(restored.backup, owner).channels;
   expectNoSigner(folder, wordsFile);
+  const path = join(folder, SIGNER_DATABASE_FILE);
+  const earlierCommit = readCommitFile(path);
   const lock = lockDataFolder(folder);
   try {
     if (wordsFile !== undefined) writeFileDurably(wordsFile, `${mnemonic}\n`);
@@ -59,7 +61,6 @@ export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, 
     writeSeedFile(folder, mnemonic, { passphrase, randomBytes: (size) => new Uint8Array(randomBytes(size)) });
     writePairing(folder, pairingOf(seed, network, descriptor));
     if (restored?.backup !== undefined) writeFileDurably(join(folder, BACKUP_FILE), restored.backup);
-    const path = join(folder, SIGNER_DATABASE_FILE);
     // The commit file of a lost signer would make the new database look like an earlier copy.
     rmSync(commitPathOf(path), { force: true });
     const file = openDatabase({ path, pageBytes: PAGE_BYTES });
@@ -72,7 +73,9 @@ export function makeSigner({ folder, settings, mnemonic, passphrase, wordsFile, 
     }
     return { nodeId: node.nodeId, channels };
   } catch (error) {
-    for (const path of FILES.map((name) => join(folder, name)).concat(wordsFile ?? [])) rmSync(path, { force: true });
+    for (const made of FILES.map((name) => join(folder, name)).concat(wordsFile ?? [])) rmSync(made, { force: true });
+    // The owner may put an old database back next, which only this file reveals.
+    if (earlierCommit !== undefined) writeCommitFile(path, earlierCommit);
     throw error;
   } finally {
     lock.release();

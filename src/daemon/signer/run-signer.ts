@@ -116,10 +116,12 @@ function openStorage(path: string, nodeId: string, onFailure: (error: unknown) =
   if (!existsSync(path)) throw new RunnelError('storage_missing', `${path} is missing: ${RESTORE}`);
   const database = openDatabase({ path });
   const [last, noted] = [lastCommitOf(database), readCommitFile(path)];
-  const isOld = (last?.number ?? 0) < (noted?.number ?? 0);
-  if (!isOld && last?.node_id === nodeId) return new CountedDatabase(database, nodeId, onFailure);
+  // A database with another id is from before a restore.
+  const isOld = noted !== undefined && (last?.database_id !== noted.databaseId || last.number < noted.number);
+  const isOwn = last?.node_id === nodeId;
+  if (isOwn && !isOld) return new CountedDatabase(database, nodeId, onFailure);
   database.close();
-  const fault = isOld ? 'is an earlier copy, whose commitments may be revoked' : 'belongs to another seed';
+  const fault = isOwn ? 'is an earlier copy, whose commitments may be revoked' : 'belongs to another seed';
   throw new RunnelError('storage_damaged', `${path} ${fault}: put the right file back, or ${RESTORE}`);
 }
 
