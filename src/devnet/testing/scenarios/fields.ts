@@ -100,8 +100,11 @@ export function draw<Schema extends z.ZodType>(schema: Schema, dice: Dice): z.ou
 export function varied(schema: z.ZodType, value: unknown, dice: Dice): unknown {
   const { random } = dice;
   if (value === undefined && schema instanceof z.ZodOptional) return draw(schema.unwrap() as z.ZodType, dice);
-  if (schema instanceof z.ZodUnion && random.chance(60))
-    return varied(schema.options.find((each) => z.safeParse(each, value).success) as z.ZodType, value, dice);
+  if (schema instanceof z.ZodUnion && random.chance(60)) {
+    // An earlier change may have made a value that no option accepts.
+    const option = schema.options.find((each) => z.safeParse(each, value).success);
+    return option === undefined ? draw(schema, dice) : varied(option as z.ZodType, value, dice);
+  }
   if (draws.has(schema) && random.chance(40)) return draw(schema, dice);
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodReadonly)
     return varied(schema.unwrap() as z.ZodType, value, dice);
