@@ -38,15 +38,17 @@ export function damageOf(database: Database): Damage | undefined {
   const [finding = 'ok'] = findings;
   if (finding === 'ok') return undefined;
   const trees = database.all<Tree>('SELECT rootpage AS root, type, name, tbl_name AS owner FROM sqlite_schema');
-  // SQLite blames the tree that it checks second for a shared page.
-  const cleared = findings.some((line) => line.includes('2nd reference')) ? strayIndexVictims(database, trees) : [];
-  // Two trees share their root, so a copy could give one of them the rows of the other.
-  if (cleared.length === 0 && findings.some((line) => line.startsWith('2nd reference')))
+  // For a page that two trees share, SQLite blames whichever it checks second.
+  const sharers = findings.some((line) => line.includes('2nd reference')) ? sharersOf(database, trees) : undefined;
+  const { suspects = [], cleared = [] } = sharers ?? {};
+  // Two trees share their root, so a copy could give a table the rows of the other tree.
+  const isRootShared = findings.some((line) => line.startsWith('2nd reference'));
+  if (isRootShared && (sharers === undefined || suspects.some((name) => !CACHE.test(name))))
     throw damagedError(database.path, finding);
-  const tables = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))]
+  const blamed = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))]
     .map((root) => trees.find((each) => each.root === Number(root)))
-    .flatMap((tree) => (tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema')))
-    .filter((name) => !cleared.includes(name));
+    .flatMap((tree) => (tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema')));
+  const tables = [...new Set([...blamed.filter((name) => !cleared.includes(name)), ...suspects])];
   // Further findings may mean that a page is outdated, and lacks rows.
   const isOneRowid = findings.length === 1 && /^Tree .*: Rowid -?\d+ out of order$/.test(finding);
   const disordered = isOneRowid ? tables.filter((name) => name !== 'sqlite_schema') : [];
@@ -66,23 +68,27 @@ export const hasRowid = (database: Database, table: string): boolean =>
   database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
 
 /**
- * Returns the names of the trees that share a page, if a damaged page number of an index explains each such page. Returns
- * none if the number of a table may be the damaged one.
+ * Sorts the tables that share a page with another tree. A table is cleared if the wrong page number is that of an index
+ * or a cache. Returns undefined if the trees cannot be read.
  */
-function strayIndexVictims(database: Database, trees: readonly Tree[]): string[] {
-  const sql = 'SELECT json_group_array(name) AS names FROM dbstat GROUP BY pageno HAVING count(*) > 1';
-  const rows = unlessUnreadable(() => database.all<{ names: string }>(`SELECT DISTINCT names FROM (${sql})`)) ?? [];
-  const sharers = rows.map(({ names }) => JSON.parse(names) as string[]);
-  const isExplained = (names: readonly string[]): boolean => {
-    const indexes = trees.filter(({ type, name }) => type === 'index' && names.includes(name));
-    const [table, other] = names.filter((name) => !indexes.some((index) => index.name === name));
-    if (table === undefined || other !== undefined) return table === undefined;
+function sharersOf(database: Database, trees: readonly Tree[]): Record<'suspects' | 'cleared', string[]> | undefined {
+  const sql = 'SELECT DISTINCT json_group_array(name) AS names FROM dbstat GROUP BY pageno HAVING count(*) > 1';
+  const groups = unlessUnreadable(() => database.all<{ names: string }>(sql));
+  if (groups === undefined) return undefined;
+  const [suspects, cleared]: [string[], string[]] = [[], []];
+  for (const group of groups) {
+    const names = JSON.parse(group.names) as string[];
+    const expendable = trees.filter(({ type, name }) => names.includes(name) && (type === 'index' || CACHE.test(name)));
+    const tables = names.filter((name) => !expendable.some((tree) => tree.name === name));
     // SQLite refuses to read a page of an index as the rows of a table that has a rowid.
-    return indexes.some(({ owner }) =>
-      owner === table ? hasRowid(database, table) : isTableSound(database, table) && !isTableSound(database, owner),
-    );
-  };
-  return sharers.every(isExplained) ? sharers.flat() : [];
+    const isCleared = (table: string): boolean =>
+      expendable.some(({ owner }) =>
+        owner === table ? hasRowid(database, table) : isTableSound(database, table) && !isTableSound(database, owner),
+      );
+    (tables.length === 1 && tables.every(isCleared) ? cleared : suspects).push(...tables);
+    suspects.push(...expendable.flatMap(({ type, name }) => (type === 'index' ? [] : name)));
+  }
+  return { suspects, cleared };
 }
 
 const firstAnswer = (database: Database, sql: string): string =>

@@ -1,4 +1,5 @@
-/** Flips a bit of a key in a file, and repairs the file as a start does. */
+/** Damages a key or a page number in a file, and repairs the file as a start does. */
+// @module-tag long
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +19,9 @@ function fileWith(script: string, rules: ChecksumRules = {}) {
   const made = new ChecksummedDatabase(openDatabase({ path, pageBytes: PAGE_BYTES }), rules);
   made.execute(script);
   made.cover();
-  const pages = made.all<{ name: string; page: number }>('SELECT name, pageno AS page FROM dbstat');
+  const pages = made.all<{ name: string; page: number; type: string }>(
+    'SELECT name, pageno AS page, pagetype AS type FROM dbstat',
+  );
   made.close();
   const sound = readFileSync(path);
 
@@ -44,7 +47,7 @@ function fileWith(script: string, rules: ChecksumRules = {}) {
     expect(repairFile(path, rules)).toBeUndefined();
     return { repaired, notes, reports, numChecksums };
   }
-  return { path, flip, start };
+  return { path, pages, flip, start };
 }
 
 const COVERED = { items: { where: "$.note = 'live'" } };
@@ -120,4 +123,52 @@ it('refuses a rowid that is out of order if another row has an earlier value, as
   file.flip('items', 'second', -4, 64);
   writeFileSync(file.path, readFileSync(file.path, 'latin1').replace('fourth', 'former'), 'latin1');
   expect(file.start).toThrow('the rows of its table items are out of order');
+});
+
+it("refuses a table without a rowid whose root page has become that of another table's index", () => {
+  // The table has page 2, and the index page 6.
+  const others = ['others', 'more', 'most'].map((name) => `CREATE TABLE ${name} (note TEXT);`).join('');
+  const file = fileWith(
+    `CREATE TABLE items (name TEXT PRIMARY KEY, note TEXT) WITHOUT ROWID; ${others}
+     CREATE INDEX empty ON others (note); INSERT INTO items VALUES ('key', 'note')`,
+  );
+  file.flip('sqlite_schema', 'tableitemsitems', 'tableitemsitems'.length, 4);
+  expect(file.start).toThrow('2nd reference to page 6');
+});
+
+it('loses no row of a table, whichever leaf a page number has come to name', () => {
+  const rows = Array.from(
+    { length: 60 },
+    (_, at) => `('key ${1_000 + at}', 'a long note, number ${1_000 + at}')`,
+  ).join();
+  const file = fileWith(
+    `CREATE TABLE items (name TEXT PRIMARY KEY, note TEXT) WITHOUT ROWID; CREATE INDEX own ON items (note);
+     CREATE TABLE others (name TEXT, note TEXT); CREATE INDEX foreign_notes ON others (note);
+     CREATE TABLE rates (name TEXT PRIMARY KEY, note TEXT) WITHOUT ROWID;
+     ${['items', 'others', 'rates'].map((table) => `INSERT INTO ${table} VALUES ${rows};`).join('')}`,
+  );
+  const [sound, { notes }] = [readFileSync(file.path), file.start()];
+  const repaired = new Set<string>();
+  for (const parent of file.pages.filter(({ type }) => type === 'internal')) {
+    // An interior page has the number of its last child at offset 8.
+    const at = (parent.page - 1) * PAGE_BYTES + 8;
+    for (const leaf of file.pages.filter(({ type, page }) => type === 'leaf' && page !== sound.readUInt32BE(at))) {
+      const bytes = Buffer.from(sound);
+      bytes.writeUInt32BE(leaf.page, at);
+      writeFileSync(file.path, bytes);
+      let kept;
+      try {
+        kept = file.start().notes;
+      } catch (error) {
+        expect(error).toMatchObject({ code: 'storage_damaged' });
+        continue;
+      }
+      expect(kept, `${parent.name} names a leaf of ${leaf.name}`).toEqual(notes);
+      repaired.add(`${parent.name} to ${leaf.name}`);
+    }
+  }
+  expect([...repaired]).toEqual(
+    expect.arrayContaining(['foreign_notes to items', 'foreign_notes to others', 'rates to items']),
+  );
+  expect([...repaired].filter((each) => /^(items|others) /.test(each))).toEqual([]);
 });

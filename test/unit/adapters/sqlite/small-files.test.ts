@@ -163,6 +163,11 @@ describe('the repair of a database', () => {
     });
   });
 
+  it('keeps a whole journal if only one of its rowids is out of order', () => {
+    const damage = damageWith(() => 'Tree 2 page 9 cell 1: Rowid 7 out of order');
+    expect(damage).toMatchObject({ isJournalHit: false, disordered: ['journal'] });
+  });
+
   it('gives up on any other table, and takes no failing disk for damage', () => {
     expect(damageWith(() => 'ok')).toBeUndefined();
     expect(() => damageWith(() => 'Tree 2 page 9\nTree 4 page 8')).toThrow('its table payments');
