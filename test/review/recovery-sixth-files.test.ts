@@ -135,27 +135,6 @@ it("salvages the journal if one of its page numbers has come to name a page of t
   expect(new Set(flips.slice(0, 6).map((flip) => file.startWith(...flip)))).toEqual(new Set(['whole']));
 });
 
-it.each([
-  ['different checksums (control)', 1_000],
-  ['the same checksum, as is likely among 200,000 rows', 200_000],
-])('corrects a flipped rowid of a payment if two other payments have %s', { timeout: 120_000 }, (_, total) => {
-  const sql = `INSERT INTO payments (payment_hash, state, payee, amount_msat, is_keysend, created_ms, finished_ms,
-    deadline_ms, max_attempts, search, token_id) VALUES (?, 'succeeded', '02', 1000, 0, ?, ?, 0, 1, '', 1)`;
-  let numEqual = 0;
-  const file = nodeFile(
-    'SELECT hex(payment_hash) FROM payments',
-    (database) => {
-      for (let count = 0; count < total; count++) database.run(sql, hashOf(`payment ${count}`), count, count);
-    },
-    (database) => {
-      numEqual = database.all('SELECT 1 FROM row_checksums GROUP BY list, checksum HAVING count(*) > 1').length;
-    },
-  );
-  expect(numEqual > 0).toBe(total === 200_000);
-  // The rowid follows the size of its row.
-  expect(file.startWith(file.cellsOf(file.pagesOf('payments', 'leaf')[0]!)[3]! + 1, 64)).toBe('whole');
-});
-
 it('does not delete a past HTLC whose values are all intact, and whose key no other row has', () => {
   const file = nodeFile('SELECT id_u64, hex(payment_hash) FROM past_htlcs', (database) => {
     addChannel(database);

@@ -15,7 +15,7 @@ const PAGE_ROWS = 1_000;
 
 /** Returns undefined if every checksum of the table has its row, so that the ordinary dump will do. */
 export function correctedRows(database: Database, table: CoveredTable): Iterable<Statement> | undefined {
-  const checksums = checksumsOf(database, table);
+  const checksums = new Set(checksumsOf(database, table));
   const orphans = new Set(checksums);
   for (const { bytes } of scan(database, table, `${table.bytes} AS bytes`, table.isCovered()))
     orphans.delete(crcOf((bytes as Uint8Array | null) ?? ''));
@@ -24,19 +24,21 @@ export function correctedRows(database: Database, table: CoveredTable): Iterable
 
 /** Returns true if the rows and the checksums of a table belong together, apart from one flipped bit. */
 export function hasAllCoveredRows(database: Database, table: CoveredTable): boolean {
-  const orphans = checksumsOf(database, table);
+  // Among 100,000 rows, two are likely to have the same checksum.
+  const unused = Map.groupBy(checksumsOf(database, table), (checksum) => checksum);
   const sql = `SELECT ${selectionOf(table.columns)} FROM ${table.name} t NOT INDEXED WHERE +${table.isCovered()}`;
   const unmatched = database
     .all<Record<string, SqlValue>>(sql)
     .map((values) => cellsIn(values, table.columns.length))
-    .filter((cells) => !orphans.delete(crcOf(bytesOf(cells))));
-  if (unmatched.length !== orphans.size || orphans.size > 1) return false;
-  return unmatched.every((cells) => [...orphans].some((checksum) => originalOf(cells, checksum) !== undefined));
+    .filter((cells) => unused.get(crcOf(bytesOf(cells)))?.pop() === undefined);
+  const orphans = [...unused.values()].flat();
+  if (unmatched.length !== orphans.length || orphans.length > 1) return false;
+  return unmatched.every((cells) => orphans.some((checksum) => originalOf(cells, checksum) !== undefined));
 }
 
-function checksumsOf(database: Database, { name }: CoveredTable): Set<number> {
+function checksumsOf(database: Database, { name }: CoveredTable): number[] {
   const sql = 'SELECT checksum FROM row_checksums WHERE +list IN (?, ?)';
-  return new Set(database.all<{ checksum: number }>(sql, name, name + LAZY).map(({ checksum }) => checksum));
+  return database.all<{ checksum: number }>(sql, name, name + LAZY).map(({ checksum }) => checksum);
 }
 
 /** A table without a rowid is read at once, since a row that is out of order would make us skip others. */

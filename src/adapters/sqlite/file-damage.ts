@@ -25,6 +25,11 @@ interface Tree {
   readonly owner: string;
 }
 
+interface Sharers {
+  readonly suspects: readonly string[];
+  readonly cleared: readonly string[];
+}
+
 /**
  * Describes the database's damage, or returns undefined if there is none. Throws `StorageError` if the damage cannot be
  * repaired.
@@ -39,16 +44,20 @@ export function damageOf(database: Database): Damage | undefined {
   if (finding === 'ok') return undefined;
   const trees = database.all<Tree>('SELECT rootpage AS root, type, name, tbl_name AS owner FROM sqlite_schema');
   // For a page that two trees share, SQLite blames whichever it checks second.
-  const sharers = findings.some((line) => line.includes('2nd reference')) ? sharersOf(database, trees) : undefined;
-  const { suspects = [], cleared = [] } = sharers ?? {};
-  // Two trees share their root, so a copy could give a table the rows of the other tree.
-  const isRootShared = findings.some((line) => line.startsWith('2nd reference'));
-  if (isRootShared && (sharers === undefined || suspects.some((name) => !CACHE.test(name))))
+  const isShared = findings.some((line) => line.includes('2nd reference'));
+  const { suspects, cleared }: Sharers = isShared ? sharersOf(database, trees) : { suspects: [], cleared: [] };
+  // A root page is in use elsewhere or is free, so a copy could give a table the wrong rows.
+  const sharedRoots = findings.flatMap((line) => /^2nd reference to page (\d+)/.exec(line)?.[1] ?? []).map(Number);
+  const uprooted = trees.filter(({ root, type }) => type === 'table' && sharedRoots.includes(root));
+  const isUnsafe = (name: string): boolean => !CACHE.test(name) && !cleared.includes(name);
+  if (sharedRoots.length > 0 && [...suspects, ...uprooted.map(({ name }) => name)].some(isUnsafe))
     throw damagedError(database.path, finding);
   const blamed = [...new Set(findings.flatMap((line) => /^Tree (\d+) /.exec(line)?.[1] ?? []))]
     .map((root) => trees.find((each) => each.root === Number(root)))
     .flatMap((tree) => (tree?.type === 'index' ? [] : (tree?.name ?? 'sqlite_schema')));
-  const tables = [...new Set([...blamed.filter((name) => !cleared.includes(name)), ...suspects])];
+  const tables = [...new Set([...blamed, ...uprooted.map(({ name }) => name), ...suspects])].filter(
+    (name) => !cleared.includes(name),
+  );
   // Further findings may mean that a page is outdated, and lacks rows.
   const isOneRowid = findings.length === 1 && /^Tree .*: Rowid -?\d+ out of order$/.test(finding);
   const disordered = isOneRowid ? tables.filter((name) => name !== 'sqlite_schema') : [];
@@ -69,22 +78,24 @@ export const hasRowid = (database: Database, table: string): boolean =>
 
 /**
  * Sorts the tables that share a page with another tree. A table is cleared if the wrong page number is that of an index
- * or a cache. Returns undefined if the trees cannot be read.
+ * or a cache.
  */
-function sharersOf(database: Database, trees: readonly Tree[]): Record<'suspects' | 'cleared', string[]> | undefined {
-  const sql = 'SELECT DISTINCT json_group_array(name) AS names FROM dbstat GROUP BY pageno HAVING count(*) > 1';
-  const groups = unlessUnreadable(() => database.all<{ names: string }>(sql));
-  if (groups === undefined) return undefined;
+function sharersOf(database: Database, trees: readonly Tree[]): Sharers {
+  const sql = `SELECT DISTINCT json_group_array(name) AS names, max(pagetype = 'overflow') AS isOverflow
+    FROM dbstat GROUP BY pageno HAVING count(*) > 1`;
+  const groups = unlessUnreadable(() => database.all<{ names: string; isOverflow: number }>(sql)) ?? [];
   const [suspects, cleared]: [string[], string[]] = [[], []];
   for (const group of groups) {
     const names = JSON.parse(group.names) as string[];
     const expendable = trees.filter(({ type, name }) => names.includes(name) && (type === 'index' || CACHE.test(name)));
     const tables = names.filter((name) => !expendable.some((tree) => tree.name === name));
-    // SQLite refuses to read a page of an index as the rows of a table that has a rowid.
-    const isCleared = (table: string): boolean =>
-      expendable.some(({ owner }) =>
-        owner === table ? hasRowid(database, table) : isTableSound(database, table) && !isTableSound(database, owner),
-      );
+    // A table's own check covers its indexes too. If it has a rowid, SQLite refuses to read their pages as its rows, but
+    // would take any page for the overflow of a long row. The journal has a more careful copy of its own.
+    const isClearedBy = (table: string, { owner }: Tree): boolean =>
+      owner === table
+        ? hasRowid(database, table) && group.isOverflow === 0 && table !== 'journal'
+        : isTableSound(database, table) && !isTableSound(database, owner);
+    const isCleared = (table: string): boolean => expendable.some((tree) => isClearedBy(table, tree));
     (tables.length === 1 && tables.every(isCleared) ? cleared : suspects).push(...tables);
     suspects.push(...expendable.flatMap(({ type, name }) => (type === 'index' ? [] : name)));
   }

@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { AFTER_DAMAGE } from '../../common/storage/errors.ts';
-import { hasHadFunds, hasTable, lastCommitOf, type LastCommit } from '../../common/storage/last-commit.ts';
+import { hasHadFunds, hasTable, isSameId, lastCommitOf, type LastCommit } from '../../common/storage/last-commit.ts';
 import type { ChecksumRules } from '../../common/storage/row-checksums/covered-table.ts';
 import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
 import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
@@ -65,7 +65,7 @@ export function openNodeDatabase(path: string, pageBytes: number, rules: Checksu
  */
 export function takeDatabase(database: Database, nodeId: string, onFailure: (error: unknown) => void): CountedDatabase {
   const owner = lastCommitOf(database)?.node_id ?? nodeId;
-  if (owner !== nodeId && hasHadFunds(database)) throw ofAnotherNode(database.path, owner);
+  if (!isSameId(owner, nodeId) && hasHadFunds(database)) throw ofAnotherNode(database.path, owner);
   return new CountedDatabase(database, nodeId, onFailure);
 }
 

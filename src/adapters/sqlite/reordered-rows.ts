@@ -6,15 +6,22 @@ import type { Database, SqlValue } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
 import { hasTable } from '../../common/storage/last-commit.ts';
 import { LAZY, type CoveredTable } from '../../common/storage/row-checksums/covered-table.ts';
-import { namesOf } from '../../common/storage/row-checksums/triggers.ts';
 import type { Statement } from '../../common/storage/statements.ts';
 import { hasAllCoveredRows } from './corrected-rows.ts';
+import { hasRowid } from './file-damage.ts';
 
 const PAGE_ROWS = 10_000;
 const BITS = Array.from({ length: 63 }, (_, bit) => 1n << BigInt(bit));
 
-const quotedNames = (database: Database, sql: string, ...tables: readonly string[]): string[] =>
-  namesOf(database, sql, ...tables).map((name) => `"${name}"`);
+interface Column {
+  readonly name: string;
+  readonly type: string;
+  /** The column's place in the primary key, counted from 1, or else 0. */
+  readonly pk: number;
+  readonly isRequired: number;
+}
+
+const ROWID: Column = { name: '_rowid_', type: 'INTEGER', pk: 0, isRequired: 0 };
 
 /**
  * For a table with a rowid. Throws `StorageError` unless one bit restores the order. An outdated page can look like a
@@ -30,30 +37,38 @@ export function* reorderedRows(database: Database, table: string, covered?: Cove
   const isOutdated = covered === undefined ? breaks.some(isRepeated) : !hasAllCoveredRows(database, covered);
   const rowids = isOutdated ? undefined : inOrder(database, table, stored, breaks);
   if (rowids === undefined) throw damagedError(database.path, `the rows of its table ${table} are out of order`);
-  // An INTEGER PRIMARY KEY is the rowid itself.
-  const sql = `SELECT name FROM pragma_table_info(?)
-    WHERE NOT pk OR EXISTS (SELECT 1 FROM pragma_index_list(?) WHERE origin = 'pk')`;
-  const columns = ['_rowid_', ...quotedNames(database, sql, table, table)];
   let place = 0;
-  for (const insert of countedOff(database, table, columns, from))
+  for (const insert of rowsAsStored(database, table))
     yield { ...insert, parameters: insert.parameters.with(0, rowids[place++] ?? null) };
 }
 
-/** For a table without a rowid. The copy sorts the damaged row by the key that it has now. */
-export function rowsAsStored(database: Database, table: string): Generator<Statement> {
-  const key = quotedNames(database, 'SELECT name FROM pragma_table_info(?) WHERE pk ORDER BY pk', table);
-  const columns = quotedNames(database, 'SELECT name FROM pragma_table_info(?)', table);
-  return countedOff(database, table, columns, `FROM "${table}" ORDER BY ${key.join()}`);
-}
-
-function* countedOff(database: Database, table: string, columns: string[], from: string): Generator<Statement> {
-  const sql = `INSERT INTO "${table}" (${columns.join()}) VALUES (${columns.map(() => '?').join()})`;
-  const select = `SELECT ${columns.map((column, place) => `${column} AS c${place}_sat`).join()} ${from}`;
+/**
+ * Reads the rows in the order in which they are stored, each with its rowid first if it has one. A bit in a row's header
+ * can turn a blob into a text or a 0 into NULL, so each value gets the type of its column again.
+ */
+export function* rowsAsStored(database: Database, table: string): Generator<Statement> {
+  const info = database.all<Column>('SELECT name, type, pk, "notnull" AS isRequired FROM pragma_table_info(?)', table);
+  const key = info.filter(({ pk }) => pk > 0).toSorted((one, other) => one.pk - other.pk);
+  // An INTEGER PRIMARY KEY is the rowid itself, and has no index.
+  const isKeyIndexed = database.get("SELECT 1 FROM pragma_index_list(?) WHERE origin = 'pk'", table) !== undefined;
+  const own = info.filter(({ pk }) => pk === 0 || isKeyIndexed);
+  const [columns, order] = hasRowid(database, table)
+    ? [[ROWID, ...own], 'NOT INDEXED']
+    : [own, `ORDER BY ${namesIn(key)}`];
+  const sql = `INSERT INTO "${table}" (${namesIn(columns)}) VALUES (${columns.map(() => '?').join()})`;
+  const select = `SELECT ${columns.map((column, place) => `${typed(column)} AS c${place}_sat`).join()} FROM "${table}"`;
   for (let offset = 0; ; offset += PAGE_ROWS) {
-    const rows = database.all<Record<string, SqlValue>>(`${select} LIMIT ${PAGE_ROWS} OFFSET ?`, offset);
+    const rows = database.all<Record<string, SqlValue>>(`${select} ${order} LIMIT ${PAGE_ROWS} OFFSET ?`, offset);
     for (const row of rows) yield { sql, parameters: Object.values(row), outcome: 1 };
     if (rows.length < PAGE_ROWS) return;
   }
+}
+
+const namesIn = (columns: readonly Column[]): string => columns.map(({ name }) => `"${name}"`).join();
+
+function typed({ name, type, isRequired }: Column): string {
+  const value = isRequired === 1 && type === 'INTEGER' ? `ifnull("${name}", 0)` : `"${name}"`;
+  return ['INTEGER', 'TEXT', 'BLOB'].includes(type) ? `CAST(${value} AS ${type})` : value;
 }
 
 const follows = (low: bigint | undefined, high: bigint | undefined): boolean =>

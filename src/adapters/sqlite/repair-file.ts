@@ -8,7 +8,7 @@ import { ConnectedDatabase } from './connected-database.ts';
 import { inspectFile } from './database-file.ts';
 import { damageOf } from './file-damage.ts';
 import { saltOf } from './redo-log.ts';
-import { adoptCopy, copySoundParts, undoHalfAdoption } from './repair.ts';
+import { adoptCopy, copySoundParts, discardCopy, undoHalfAdoption } from './repair.ts';
 import { needsWholeCheck } from './start-check.ts';
 
 interface RepairOptions {
@@ -39,6 +39,10 @@ export function repairFile(
     return { finding: found.finding, short: copySoundParts(file, found, tables) };
   });
   if (damage === undefined) return undefined;
+  if (needsAllRows && damage.short !== undefined && damage.short !== 'row_checksums') {
+    discardCopy(path);
+    throw damagedError(path, `its table ${damage.short} has an invalid row`);
+  }
   const loss = damage.short === undefined ? '' : `; the repaired file lacks one row of ${damage.short}`;
   return `${path} was damaged (${damage.finding}), and is kept as ${adoptCopy(path)}${loss}`;
 }

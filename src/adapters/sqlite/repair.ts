@@ -21,7 +21,7 @@ const asideOf = (path: string): string => `${path}.damaged`;
 /** Yields the dump of what a repair keeps. Throws `StorageError` if a row cannot be read. */
 export function soundParts(
   database: Database,
-  { isCacheHit, isJournalHit, disordered }: Damage,
+  { finding, isCacheHit, isJournalHit, disordered }: Damage,
   tables?: CoveredTables,
 ): Generator<Uint8Array> {
   const isEmptied = (table: string): boolean => (table === 'journal' ? isJournalHit : isCacheHit && CACHE.test(table));
@@ -31,8 +31,10 @@ export function soundParts(
     const table = covered.includes(name) ? tables?.get(name) : undefined;
     if (disordered.includes(name)) return reorderedRows(database, name, table);
     const corrected = table && correctedRows(database, table);
-    if (corrected !== undefined || hasRowid(database, name) || isTableSound(database, name)) return corrected;
-    return rowsAsStored(database, name);
+    if (corrected !== undefined) return corrected;
+    const hasWrongType = finding.includes(` value in ${name}.`);
+    const mayBeOutOfOrder = !hasRowid(database, name) && !isTableSound(database, name);
+    return hasWrongType || mayBeOutOfOrder ? rowsAsStored(database, name) : undefined;
   };
   return dump(database, rowsOf);
 }
@@ -57,6 +59,8 @@ export function copySoundParts(database: Database, damage: Damage, tables?: Cove
     copy.close();
   }
 }
+
+export const discardCopy = (path: string): void => rmSync(scratchOf(path), { force: true });
 
 /** Replaces the database, which must be closed, with the repaired copy. Returns the new name of the damaged file. */
 export function adoptCopy(path: string): string {

@@ -39,6 +39,13 @@ export const hasHadFunds = (database: Database): boolean =>
     (table) => hasTable(database, table) && database.get(`SELECT 1 FROM ${table}`) !== undefined,
   );
 
+/**
+ * Compares an id in `last_commit` with the expected one. Two random ids never differ in just one character, so such a
+ * difference is a flipped bit, and must not keep the owner of the database from starting.
+ */
+export const isSameId = (stored: string | null | undefined, expected: string): boolean =>
+  stored?.length === expected.length && [...expected].filter((each, place) => each !== stored[place]).length <= 1;
+
 export const migrateLastCommit = (database: Database): void => database.migrate('last commit', lastCommitMigrations);
 
 /** Returns the `last_commit` row. Returns undefined if the database is new or predates that table. */

@@ -20,7 +20,7 @@ import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock as clock } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { lastCommitOf } from '../../common/storage/last-commit.ts';
+import { isSameId, lastCommitOf } from '../../common/storage/last-commit.ts';
 import { pairingOf, staticKeyOf } from '../../features/signer/pairing.ts';
 import { SIGNER_CHECKSUMS } from '../../features/signer/schema.ts';
 import { serveSigner } from '../../features/signer/server.ts';
@@ -117,8 +117,9 @@ function openStorage(path: string, nodeId: string, onFailure: (error: unknown) =
   const database = openDatabase({ path });
   const [last, noted] = [lastCommitOf(database), readCommitFile(path)];
   // A database with another id is from before a restore.
-  const isOld = noted !== undefined && (last?.database_id !== noted.databaseId || last.number < noted.number);
-  const isOwn = last?.node_id === nodeId;
+  const isOld =
+    noted !== undefined && (!isSameId(last?.database_id, noted.databaseId) || (last?.number ?? 0) < noted.number);
+  const isOwn = isSameId(last?.node_id, nodeId);
   if (isOwn && !isOld) return new CountedDatabase(database, nodeId, onFailure);
   database.close();
   const fault = isOwn ? 'is an earlier copy, whose commitments may be revoked' : 'belongs to another seed';

@@ -1,6 +1,6 @@
 /** Damages a key or a page number in a file, and repairs the file as a start does. */
 // @module-tag long
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -77,6 +77,25 @@ it('repairs a flipped rowid among sparse ones, which no neighbour or checksum na
   expect([repaired, notes]).toEqual([expect.stringContaining('out of order'), ['first', 'second', 'third']]);
 });
 
+it('repairs a flipped rowid if two other rows have the same checksum, as is likely among 100,000', () => {
+  const script = `CREATE TABLE items (note TEXT) STRICT; INSERT INTO items VALUES ('same'), ('other'), ('same')`;
+  const file = fileWith(script, { items: {} });
+  file.flip('items', 'other', -3, 64);
+  expect(file.start()).toMatchObject({ notes: ['other', 'same', 'same'], reports: [] });
+});
+
+it.each([
+  ['NULL', 8],
+  ['an empty blob', 4],
+])('restores a 0 that a bit in the header of its row has turned into %s', (_, mask) => {
+  const file = fileWith(
+    `CREATE TABLE items (note TEXT, count INTEGER NOT NULL) STRICT; INSERT INTO items VALUES ('first', 0)`,
+  );
+  file.flip('items', 'first', -1, mask);
+  const { repaired, notes } = file.start();
+  expect([repaired, notes]).toEqual([expect.stringContaining('value in items.count'), ['first']]);
+});
+
 it.each([
   ['its primary key', '(name TEXT PRIMARY KEY, note TEXT) STRICT, WITHOUT ROWID'],
   ['a unique index', '(name TEXT, note TEXT) STRICT; CREATE UNIQUE INDEX names ON items (name)'],
@@ -85,6 +104,8 @@ it.each([
     `CREATE TABLE items ${layout}; INSERT INTO items VALUES ('key2', 'a'), ('key3', 'b'), ('key9', 'c')`,
   );
   file.flip('items', 'key2', 3, 1);
+  expect(() => repairFile(file.path, {}, { needsAllRows: true })).toThrow('its table items has an invalid row');
+  expect(readdirSync(join(file.path, '..'))).not.toContain('node.db.repairing');
   const { repaired, notes } = file.start();
   expect([repaired, notes]).toEqual([expect.stringContaining('lacks one row of items'), ['a', 'c']]);
 });

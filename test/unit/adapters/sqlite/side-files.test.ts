@@ -171,6 +171,17 @@ describe("a node's database", () => {
     database.close();
     const opened = openNodeDatabase(path, 1_024).database;
     onTestFinished(() => opened.close());
-    expect(() => takeDatabase(opened, 'third', () => {})).toThrow(expect.objectContaining({ code: 'storage_foreign' }));
+    for (const other of ['third', 'sekont'])
+      expect(() => takeDatabase(opened, other, () => {})).toThrow(expect.objectContaining({ code: 'storage_foreign' }));
+  });
+
+  it('stays with its node if a bit of the stored node id has flipped', () => {
+    const path = stopped();
+    const database = take(path, 'seconD');
+    database.run('INSERT INTO channels VALUES (1)');
+    database.close();
+    const again = take(path, 'second');
+    onTestFinished(() => again.close());
+    expect(again.get('SELECT node_id FROM last_commit')).toEqual({ node_id: 'second' });
   });
 });
