@@ -138,7 +138,8 @@ export class Books {
   async sharesAt(timeMs: number): Promise<Map<number, Share>> {
     const atMs = Math.min(timeMs, this.cutoff.timeMs);
     const { channelStore } = this.sources;
-    const shares = await sharesAt(channelStore, this.#bookings, this.channels, atMs, this.#isArchived(atMs));
+    const kind = { isArchived: this.#isArchived(atMs), isPresent: atMs === this.cutoff.timeMs };
+    const shares = await sharesAt(channelStore, this.#bookings, this.channels, atMs, kind);
     for (const [index, lost] of this.#lostFundings) {
       const share = shares.get(index);
       if (share !== undefined && lost.timeMs < atMs)

@@ -26,7 +26,7 @@ export async function noteShares(database: Database, store: ChannelStore, nowMs:
     const channel = bookedChannel(store, index, new Map());
     if (channel !== undefined) channels.set(index, channel);
   }
-  const shares = await sharesAt(store, new HtlcBookings(database), channels, nowMs);
+  const shares = await sharesAt(store, new HtlcBookings(database), channels, nowMs, { isPresent: true });
   if (shares.size < channels.size) return;
   const pairs = [...shares].map(([index, { shareMsat }]) => [index, shareMsat.toString()]);
   database.transaction(() => {

@@ -30,16 +30,23 @@ interface State {
   readonly htlcs: readonly HtlcRow[];
 }
 
+interface TimeKind {
+  /** The HTLCs of that time cannot be looked up any more. */
+  readonly isArchived?: boolean;
+  /** The channel's row has the state of the present, even if its journal is damaged. */
+  readonly isPresent?: boolean;
+}
+
 /**
  * Returns the shares just before a time, by channel index. A channel is absent if its journal no longer goes back so far,
- * or if it was open at a time that `isArchived`: its HTLCs cannot be looked up then.
+ * or if it was open at a time that is archived.
  */
 export async function sharesAt(
   store: ChannelStore,
   bookings: HtlcBookings,
   channels: ReadonlyMap<number, BookedChannel>,
   timeMs: number,
-  isArchived = false,
+  { isArchived = false, isPresent = false }: TimeKind = {},
 ): Promise<Map<number, Share>> {
   const shares = new Map<number, Share>();
   const states = new Map<number, State>();
@@ -48,7 +55,7 @@ export async function sharesAt(
     void legs.set(leg.channelIndex, (legs.get(leg.channelIndex) ?? new Map()).set(keyOf(leg), leg));
   for (const [index, channel] of channels) {
     await letOthersWork();
-    const state = channel.data.isRecovered ? 'unopened' : await stateAt(store, index, timeMs);
+    const state = channel.data.isRecovered ? 'unopened' : await stateAt(store, index, timeMs, isPresent);
     if (state === 'unopened') shares.set(index, { shareMsat: channel.firstMsat, inFlightMsat: 0n });
     if (typeof state === 'string' || isArchived) continue;
     states.set(index, state);
@@ -96,18 +103,26 @@ function ignoreDamage(error: unknown): undefined {
 }
 
 /** Returns a channel as its last entry before a time left it. A damaged journal counts as pruned. */
-const stateAt = async (store: ChannelStore, index: number, timeMs: number): Promise<State | 'unopened' | 'dropped'> =>
-  (await searchJournal(store, index, timeMs).catch(ignoreDamage)) ?? 'dropped';
+const stateAt = async (
+  store: ChannelStore,
+  index: number,
+  timeMs: number,
+  isPresent = false,
+): Promise<State | 'unopened' | 'dropped'> =>
+  (await searchJournal(store, index, timeMs, isPresent).catch(ignoreDamage)) ?? 'dropped';
 
 async function searchJournal(
   store: ChannelStore,
   index: number,
   timeMs: number,
+  isPresent: boolean,
 ): Promise<State | 'unopened' | 'dropped'> {
   const start = store.journalStart(index) ?? 0;
   const length = store.journalHead(index)?.length ?? 0;
   const isEarlier = (sequence: number): boolean => (store.journal(index, sequence, 1)[0]?.entry.time ?? 0) < timeMs;
-  if (unlessDamaged(() => isEarlier(length - 1)) ?? true) return store.load(index) ?? 'unopened';
+  const isAfterEnd = unlessDamaged(() => isEarlier(length - 1));
+  if (isAfterEnd === undefined && !isPresent) return 'dropped';
+  if (isAfterEnd !== false) return store.load(index) ?? 'unopened';
   if (!isEarlier(start)) return start === 0 ? 'unopened' : 'dropped';
   let [earlier, later] = [start, length - 1];
   while (later - earlier > 1) {
