@@ -89,7 +89,9 @@ export class LiveChecks {
     const world = this.#world;
     const { node } = world.victim;
     if (!peers.every((peer) => this.#isIdle(peer)) || this.#mayRefuse()) return;
-    const count = world.payments.all.length;
+    const hasFoundDamage = (): boolean =>
+      node.alarms.list().some(({ code }) => code === 'rows_damaged' || code === 'storage_repaired');
+    const [count, hadFoundDamage] = [world.payments.all.length, hasFoundDamage()];
     await pay();
     const removal = (): string | undefined => world.payments.all[count]?.incoming?.removal;
     for (let left = SMALL.seconds; left > 0 && removal() === undefined; left--) await world.runFor(1_000);
@@ -102,6 +104,9 @@ export class LiveChecks {
     // A channel that the victim was just selling may have taken its last UTXO.
     const isRefused = removal() !== undefined && removal() !== 'fulfilled';
     if (isRefused && peers.length > 1 && this.#lacksFees) return;
+    // A write to a damaged row ends the connection, and an HTLC that was not signed yet is then forgotten (BOLT 2,
+    // "Message Retransmission"). The payer's next attempt must succeed.
+    if (removal() !== 'fulfilled' && !hadFoundDamage && hasFoundDamage()) return this.#try(peers, what, pay);
     world.note('smallPayment');
     if (removal() !== 'fulfilled') this.faults.add(`${world.victim.name} refused ${what} of ${SMALL.sat} sat`);
   }
