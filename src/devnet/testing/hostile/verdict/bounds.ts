@@ -46,9 +46,9 @@ export const pinWeight = (numHtlcs: number): number => Math.max(4_000, Math.ceil
 /** The table gives its figures at 10 sat/vB, and they grow with the feerate. */
 const scaled = (sat: number, feeratePerKw: number): Sat => feeSat(sat / 2.5, feeratePerKw);
 
-/** A smaller HTLC is not worth its claim. */
-export const smallHtlcSat = (formats: readonly Format[], feeratePerKw: number): Sat =>
-  scaled(formats.includes('anchors') ? 9_600 : 5_600, feeratePerKw);
+/** A smaller HTLC is not worth its claim. Without an estimate, half of it must also pay for a zero-fee commitment. */
+export const smallHtlcSat = (formats: readonly Format[], feeratePerKw: number, lacksEstimate = false): Sat =>
+  scaled(formats.includes('anchors') || lacksEstimate ? 9_600 : 5_600, feeratePerKw);
 
 /** A channel accepts from 30 HTLC outputs up to the number of its format, and its first HTLC needs these amounts. */
 const BACKING = {

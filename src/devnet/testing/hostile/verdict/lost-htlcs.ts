@@ -20,6 +20,8 @@ export interface ChannelFacts extends Load {
 /** One of the last blocks before the expiry asked this feerate, while the wallet had these confirmed UTXOs. */
 export interface BlockFacts {
   readonly askedPerKw: number;
+  /** The node had to bid for this block without a fee estimate. */
+  readonly lacksEstimate?: boolean;
   readonly utxosSat: readonly Sat[];
   /** A command or a sale had spent these further UTXOs, in a transaction that was still unconfirmed. */
   readonly committedSat: readonly Sat[];
@@ -63,6 +65,7 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
   const mayAccept = channels.length === 1 || sumOf(utxosSat) >= minOf(unpaddedSat, amountSat);
   const reasonOf = ({
     askedPerKw,
+    lacksEstimate,
     obstacle,
     fundingWeight,
     waitingOutputs = [],
@@ -72,7 +75,7 @@ export function rowOf(facts: HtlcFacts): Row | undefined {
       ...each,
       numOutputs: Math.max(each.numOutputs, waitingOutputs[index] ?? 0),
     }));
-    const smallSat = bounds.smallHtlcSat(formats, askedPerKw);
+    const smallSat = bounds.smallHtlcSat(formats, askedPerKw, lacksEstimate);
     if (amountSat < smallSat) return 'over budget';
     if (obstacle !== undefined) return obstacle;
     if (fundingWeight > 0 && feeSat(fundingWeight + bounds.CHILD_WEIGHT, askedPerKw) > amountSat / 2n)
@@ -148,6 +151,7 @@ export function lostHtlc(
     return {
       askedPerKw:
         owner.name === VICTIM && faults.hinderedHeights.has(height) ? Infinity : weather.at(height).askedPerKw,
+      lacksEstimate: weather.at(height - 1).lacksEstimate,
       utxosSat: amounts(height - 1, false),
       committedSat: amounts(height - 1, true),
       fundingWeight: unfunded.reduce((sum, { data }) => sum + (holdings.fundingOf(data)?.weight ?? 0), 0),

@@ -10,6 +10,8 @@ export interface Weather {
   readonly nextPerKw: number;
   readonly soonPerKw: number;
   readonly latePerKw: number;
+  /** The backend had no estimate after the block, so the figures above are the nodes' fallbacks. */
+  readonly lacksEstimate: boolean;
 }
 
 /** Without an estimate, a node pays no more than this feerate or its last 6-block estimate, whichever is higher. */
@@ -25,7 +27,8 @@ export class Weathers {
   }
 
   note(height: number, askedPerKw: number, market: FeeMarket): void {
-    this.wasBlind ||= market.estimatePerKw(1) === undefined;
+    const lacksEstimate = market.estimatePerKw(1) === undefined;
+    this.wasBlind ||= lacksEstimate;
     const lastPerKw = this.#byHeight.get(height - 1)?.soonPerKw ?? 0;
     const estimate = (target: number, fallbackPerKw = Math.max(FALLBACK_PER_KW, lastPerKw)): number =>
       Math.max(market.estimatePerKw(target) ?? fallbackPerKw, market.floorPerKw);
@@ -34,6 +37,7 @@ export class Weathers {
       nextPerKw: estimate(1),
       soonPerKw: estimate(6, lastPerKw),
       latePerKw: estimate(100),
+      lacksEstimate,
     });
   }
 
