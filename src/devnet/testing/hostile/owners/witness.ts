@@ -85,7 +85,7 @@ export class Witness {
     const payee = this.#payee;
     const isCalm =
       this.#world.owners.every(({ self }) => self.isUp) && !this.#heard.some(({ type }) => CHANGES.test(type));
-    if (!isCalm || this.#wasHtlcUnderWay() || !payee.member.isHonest) return [];
+    if (!isCalm || this.#wasHtlcUnderWay() || this.#wasFundingRejected() || !payee.member.isHonest) return [];
     return [...this.#requests].flatMap(([hash, request]) => {
       const offers = this.#offersOf(hash);
       if (offers === undefined) return [];
@@ -93,6 +93,13 @@ export class Witness {
       const isBlocked = request.payerMsat > 0n && lacksSlot(this.#world, this.#payer, payee, request.amountMsat);
       return { payee, way, isPaid: this.#isPaid(hash), ...request, ...offers, ...(isBlocked && { payerMsat: 0n }) };
     });
+  }
+
+  /** A buyer must not accept a payment over a new channel whose funding transaction the LSP's backend has rejected. */
+  #wasFundingRejected(): boolean {
+    const { faults, blocks } = this.#world;
+    const isMissing = this.#payee.node.alarms.list().some(({ code }) => code === 'funding_missing');
+    return isMissing && faults.hinderedHeights.has(blocks.height);
   }
 
   /** An HTLC that was sent just before the request shows only by its later messages. */
