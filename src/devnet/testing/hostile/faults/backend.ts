@@ -49,6 +49,10 @@ export class FaultyBackend {
     return this.#lag !== undefined;
   }
 
+  get isRejectingAll(): boolean {
+    return this.#rejecting?.what === 'all' && this.#world.blocks.height < this.#rejecting.untilHeight;
+  }
+
   prune(): void {
     this.#isPruned = true;
     this.#world.note('prune');

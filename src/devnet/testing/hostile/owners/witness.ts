@@ -97,9 +97,10 @@ export class Witness {
 
   /** A buyer must not accept a payment over a new channel whose funding transaction the LSP's backend has rejected. */
   #wasFundingRejected(): boolean {
-    const { faults, blocks } = this.#world;
-    const isMissing = this.#payee.node.alarms.list().some(({ code }) => code === 'funding_missing');
-    return isMissing && faults.hinderedHeights.has(blocks.height);
+    const { faults, victim } = this.#world;
+    const isOpening = ({ type, peer, isToPayee }: Overheard): boolean =>
+      type === 'open_channel' && isToPayee && peer === victim.nodeId;
+    return faults.backend.isRejectingAll && this.#heard.some(isOpening);
   }
 
   /** An HTLC that was sent just before the request shows only by its later messages. */
