@@ -132,7 +132,10 @@ export class FundingBumper {
     const waiting = this.#options.wallet.waitingPackage(txid);
     if (waiting === undefined) return undefined;
     const max = maxPackageFeerate(waiting, maxSat);
-    const wanted = wantedFeerate(estimates, timing, { max, maxForUrgency: max });
+    // A package has only two generations, so no CPFP brings back an evicted transaction that has an evicted parent. Such
+    // a chain must not wait for lower fees.
+    const soonest = waiting.numAncestors > 0 ? Math.min(estimateFor(estimates, 1), max) : 0;
+    const wanted = Math.max(wantedFeerate(estimates, timing, { max, maxForUrgency: max }), soonest);
     // If we cannot afford the target feerate with the wallet's UTXOs and the fee budget, try a smaller fee bump. Each
     // iteration halves the feerate increase.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {

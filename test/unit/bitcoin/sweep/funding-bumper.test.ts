@@ -20,7 +20,7 @@ const stake = (blocks: number, valueAtStakeSat = 200_000n, txid = 'funding', cha
 function paying(light?: object) {
   const { alarms, codes } = notedAlarms();
   const waiting = { weight: 288, feeSat: 288n, feeratePerKw: 1_000, numAncestors: 0, firstAncestors: [] as string[] };
-  const world = { estimate: 5_000, maxFeerate: Infinity, error: new Error('a fault'), isStopped: false };
+  const world = { estimate: 5_000, others: {}, maxFeerate: Infinity, error: new Error('a fault'), isStopped: false };
   const bumps: [string, number, bigint][] = [];
   const wallet = {
     waitingPackage: vi.fn((): object | undefined => waiting),
@@ -37,7 +37,7 @@ function paying(light?: object) {
   const payer = new FundingBumper(fake({ wallet, chain, alarms: new RoundAlarms(alarms), logger: notedLog().logger }));
   async function pay(fundingBumps: ReturnType<typeof stake>[], height = 100) {
     payer.keepOnly(fundingBumps);
-    await payer.pay(fundingBumps, height, estimatesOf(world.estimate), () => world.isStopped);
+    await payer.pay(fundingBumps, height, { ...estimatesOf(world.estimate), ...world.others }, () => world.isStopped);
     return bumps.splice(0);
   }
   return { pay, world, waiting, wallet, chain, codes };
@@ -53,6 +53,15 @@ describe('an unconfirmed funding transaction on which HTLCs depend', () => {
       ['other', 5_000, 100_000n],
     ]);
     expect(codes()).toEqual(['deadline_missed', 'deadline_missed']);
+  });
+
+  it('pays for the next block at once if it has an unconfirmed parent, since an eviction could not be undone', async () => {
+    const { pay, world, waiting } = paying();
+    world.others = { 6: 1_000, 12: 1_000, 36: 1_000, 144: 1_000 };
+    expect(await pay([stake(40)])).toEqual([]);
+    waiting.numAncestors = 1;
+    expect(await pay([stake(40)])).toEqual([['funding', 5_000, 100_000n]]);
+    expect(await pay([stake(40, 6_000n)])).toEqual([['funding', 3_288, 3_000n]]);
   });
 
   it('is left alone if it pays enough, or the node stops', async () => {
