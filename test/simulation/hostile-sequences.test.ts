@@ -31,6 +31,17 @@ it.skipIf(isLight).each(['missing', 'script'])(
   },
 );
 
+it.skipIf(isLight).each([
+  ['nothing if fees rise over 11 blocks', 179, 11, []],
+  ['only what the docs allow if they jump at once', 182, 1, ['own funding']],
+])('loses %s, in a sold channel whose funding has an unconfirmed parent', async (_, block, riseBlocks, rows) => {
+  const plan = JSON.parse(readFileSync(`${FOLDER}/sold-channel-on-cheap-unconfirmed-change.json`, 'utf8'));
+  const sequence = sequenceSchema.parse(plan);
+  const moves = sequence.moves.map((move) => (move.kind === 'spike' ? { ...move, block, riseBlocks } : move));
+  const outcome = await playLife({ ...sequence, moves: moves.toSorted((one, other) => one.block - other.block) }, {});
+  expect([outcome.faults, outcome.tolerated], outcome.story).toEqual([[], rows]);
+});
+
 it.skipIf(isLight)('has seen each move take effect', () => {
   expect(Object.keys(totals).filter((kind) => totals[kind] === 0)).toEqual([]);
 });

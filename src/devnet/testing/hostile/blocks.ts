@@ -38,6 +38,8 @@ export class Blocks {
   readonly #mesh: MeshChain;
   readonly #chain: EmbeddedChain;
   readonly #spenders = new Map<string, Mined>();
+  /** The txids that were in the mempool when the block of each height was mined. */
+  readonly #offered = new Map<number, ReadonlySet<string>>();
   #favoured: ChainTransaction[] = [];
 
   constructor(chain: MeshChain) {
@@ -71,6 +73,12 @@ export class Blocks {
   /** Returns a transaction of this life's blocks. */
   find(txid: string): Mined | undefined {
     return this.mined.find((each) => each.txid === txid);
+  }
+
+  /** Tells whether a transaction was in the mempool for an earlier block, but neither there nor confirmed for this one. */
+  wasEvicted(txid: string, height: number): boolean {
+    if ((this.find(txid)?.height ?? 0) < height || this.#offered.get(height)?.has(txid) !== false) return false;
+    return [...this.#offered].some(([each, txids]) => each < height && txids.has(txid));
   }
 
   /** Tells whether the next block can hold a transaction, beside those that are favoured. */
@@ -134,6 +142,8 @@ export class Blocks {
 
   /** Mines a block of what pays this feerate, or with undefined only of what was favoured. Returns its transactions. */
   mine(feeratePerKw: number | undefined): Mined[] {
+    const waiting = Array.from(this.#chain.mempool.entries(), ({ transaction }) => transaction.txid);
+    this.#offered.set(this.height + 1, new Set(waiting));
     this.#mesh.mineAbove(feeratePerKw ?? Number.MAX_SAFE_INTEGER, this.#favoured);
     this.#favoured = [];
     return this.noteTip();

@@ -1,7 +1,7 @@
 /** Decides which row of losses.md allows a node to lose an HTLC that it has received, and how much that row allows. */
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { formatOf } from '../../../../../machines/channel/opening/channel-type.ts';
-import { hexOf } from '../../../../../protocols/hex.ts';
+import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, minOf, sumOf, type Sat } from '../../../../../protocols/units.ts';
 import { keyOf } from '../blocks.ts';
 import { VICTIM } from '../layouts.ts';
@@ -113,7 +113,7 @@ export function lostHtlc(
   amountSat: Sat,
   indexes: readonly number[],
 ): Omit<Loss, 'what'> {
-  const { owner, statement, holdings, weather, tactics, deepestReorg, faults } = evidence;
+  const { owner, statement, holdings, weather, tactics, deepestReorg, faults, blocks } = evidence;
   const arrival = owner.arrivals.get(hash);
   if (arrival === undefined) return { amountSat, row: undefined };
   const all = statement.channels.flatMap(({ data }) => {
@@ -144,6 +144,9 @@ export function lostHtlc(
     const unfunded = channels.filter(({ data }) => data.isZeroConf && isUnconfirmed(data));
     const obstacles = channels.map(({ data }): Row | undefined => {
       if (unfunded.some((each) => each.data === data) && !data.isOpener) return 'unconfirmed funding';
+      // No CPFP brings back a funding transaction whose parent was evicted too.
+      const inputs = data.isZeroConf && data.isOpener ? (holdings.fundingOf(data)?.transaction.ins ?? []) : [];
+      if (inputs.some((input) => blocks.wasEvicted(displayTxid(input.hash), height))) return 'own funding';
       if (deepestReorg >= bounds.MIN_DEPTH && !data.isOpener && isUnconfirmed(data)) return 'deep reorg';
       if (owner.unverified.has(data.channelIndex)) return 'in doubt';
       return tacticsOf(data)?.obstacles.get(height);
