@@ -10,7 +10,7 @@ import { inSlices } from '../../common/runtime/slices.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { failsScript } from '../chain/errors.ts';
-import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
+import { Broadcaster, type BroadcastChain, type Offer, type Rejection } from './broadcaster.ts';
 import { EmptyCloses } from './empty-closes.ts';
 import { type FeeEstimates, feerateOf, minFeerate } from './fee-policy.ts';
 import { FeeSource } from './fee-source.ts';
@@ -98,6 +98,11 @@ export class Sweeper {
   readonly #strategies: StrategyChooser;
   readonly #fundingBumper: FundingBumper | undefined;
   readonly #stopping = new AbortController();
+  /**
+   * For each unconfirmed force close, the height since which every round has been rejected. A close can alternate between
+   * two strategies, and the rejections of its transactions then begin anew with each change.
+   */
+  #closeRejectedSince = new Map<number, number>();
   #next: SweepRequest | undefined;
   /**
    * The latest request, and the fee estimates used for it. Undefined until the transactions for that request are built.
@@ -353,10 +358,17 @@ export class Sweeper {
     this.#broadcaster.keepOnly((name) => names.has(name));
     const { split } = this.#book;
     if (split && !(await this.#broadcaster.offer([{ name: split.txid, ...split }], height))) return false;
+    const rejectedSince = new Map<number, number>();
     for (const { channelIndex, transactions, isUrgent } of offers) {
       if (this.#isStopped || !(await this.#broadcaster.offer(transactions, height))) return false;
-      for (const { name } of transactions) this.#alarm(name, channelIndex, height, isUrgent);
+      for (const rejection of transactions.flatMap(({ name }) => this.#planner.rejectionOf(name) ?? [])) {
+        const sinceHeight = Math.min(rejection.sinceHeight, this.#closeRejectedSince.get(channelIndex) ?? height);
+        rejectedSince.set(channelIndex, sinceHeight);
+        this.#alarm(rejection, channelIndex, height - sinceHeight, isUrgent);
+      }
     }
+    const isClosing = (index: number): boolean => bumps.some(({ channelIndex }) => channelIndex === index);
+    this.#closeRejectedSince = new Map([...rejectedSince].filter(([index]) => isClosing(index)));
     return true;
   }
 
@@ -408,10 +420,7 @@ export class Sweeper {
     }
   }
 
-  #alarm(name: string, channelIndex: number, height: number, isUrgent: boolean): void {
-    const rejection = this.#planner.rejectionOf(name);
-    if (rejection === undefined) return;
-    const blocks = height - rejection.sinceHeight;
+  #alarm(rejection: Rejection, channelIndex: number, blocks: number, isUrgent: boolean): void {
     if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS) && !failsScript(rejection.reason)) return;
     const fate = rejection.kind === 'unrelayed' ? 'not been relayed' : 'been rejected';
     const message = `a closed channel's transaction has ${fate}${blocks > 0 ? ` for ${blocks} blocks` : ''}: ${rejection.reason}`;
