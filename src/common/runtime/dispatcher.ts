@@ -10,6 +10,7 @@
  */
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Database } from '../storage/database.ts';
+import { UndoneWriteError } from '../storage/errors.ts';
 import {
   ActorFaultError,
   type ChannelTurnEvent,
@@ -258,11 +259,12 @@ export class Dispatcher {
     }
     // Catch errors from each `afterCommit` action separately. The turn is already committed, so if one action throws,
     // the remaining actions must still run.
-    const release = (action: () => void): void => {
+    const release = (action: () => void, isRetry = false): void => {
       try {
         action();
       } catch (error) {
-        handlers.onReleaseFailed(error);
+        if (error instanceof UndoneWriteError && !isRetry) release(action, true);
+        else handlers.onReleaseFailed(error);
       }
     };
     for (const participant of participants) release(() => participant.committed?.());

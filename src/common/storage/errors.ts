@@ -46,6 +46,13 @@ export class StorageError extends RunnelError {
   }
 }
 
+/** A transaction was undone because it wrote a damaged row. The row is corrected by now, so a second attempt can succeed. */
+export class UndoneWriteError extends StorageError {
+  constructor() {
+    super('storage_constraint', 'a write was undone, since its row was damaged: try again');
+  }
+}
+
 /** Maps SQLite's primary result codes (https://sqlite.org/rescode.html) to our codes. */
 const CODES: Readonly<Record<number, StorageErrorCode>> = {
   3: 'storage_readonly', // SQLITE_PERM

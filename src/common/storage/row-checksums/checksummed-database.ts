@@ -12,7 +12,7 @@ import type { Tasks } from '../../runtime/tasks.ts';
 import { crcOf } from '../checksum.ts';
 import { reportDamage } from '../damaged-rows.ts';
 import { atomically, StorageError, type Database, type Migration, type SqlParameter } from '../database.ts';
-import { damagedError } from '../errors.ts';
+import { damagedError, UndoneWriteError } from '../errors.ts';
 import { hasTable } from '../last-commit.ts';
 import { isUpToDate } from '../migrations.ts';
 import { correct, isReported } from './correct-row.ts';
@@ -113,8 +113,7 @@ export class ChecksummedDatabase implements Database {
           // Only damage leaves a row without its entry, so the lazy rows are worth a search then.
           ...[...new Set(changed.withoutEntry)].flatMap((name) => this.#orphansOf(name, true)),
         ];
-        if (suspects.length > 0)
-          throw new StorageError('storage_constraint', 'a write was undone, since its row was damaged: try again');
+        if (suspects.length > 0) throw new UndoneWriteError();
         this.#writeChecksums(changed);
         return result;
       });

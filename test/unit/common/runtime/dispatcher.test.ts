@@ -3,6 +3,7 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { Dispatcher, TurnDiscardedError } from '../../../../src/common/runtime/dispatcher.ts';
 import type { TurnEvent, Turn } from '../../../../src/common/runtime/turn.ts';
+import { UndoneWriteError } from '../../../../src/common/storage/errors.ts';
 
 const event = (channelIndex: number): TurnEvent => ({ to: 'channel', channelIndex, event: { type: 'connected' } });
 
@@ -146,6 +147,21 @@ describe('a turn', () => {
     dispatcher.submit(event(2));
     turn();
     expect(log.slice(-3)).toEqual(['release 1', 'failed: broken', 'release 2']);
+  });
+
+  it.each([
+    [1, 'sent'],
+    [2, 'failed: a write was undone, since its row was damaged: try again'],
+  ])('repeats an effect once if its write has met a damaged row, which happens %i times', (times, last) => {
+    let left = times;
+    const send = (): void => {
+      if (left-- > 0) throw new UndoneWriteError();
+      log.push('sent');
+    };
+    const { dispatcher, log, turn } = setUp((_, { afterCommit }) => afterCommit(send));
+    dispatcher.submit(event(1));
+    turn();
+    expect(log.slice(-2)).toEqual(['release 1', last]);
   });
 
   it('bounds how many events share a commit', () => {
