@@ -343,6 +343,7 @@ export class Wallet implements SweepWallet {
 
   /** Runs wallet calls as a dry run: returns their result, and rolls back their writes. */
   dryRun<T>(work: () => T): T {
+    this.#checkTip();
     return dryRun(this.#database, work);
   }
 
@@ -352,6 +353,7 @@ export class Wallet implements SweepWallet {
   }
 
   buildSplit(request: SplitRequest): PaidTransaction {
+    this.#checkTip();
     return this.#bumper.split(request);
   }
 
@@ -479,6 +481,12 @@ export class Wallet implements SweepWallet {
 
   #write<T>(work: () => T): T {
     this.reserve.utxosChanged();
+    this.#checkTip();
     return atomically(this.#database, work);
+  }
+
+  /** A new transaction takes its locktime from the stored tip, and a flipped bit could keep it from confirming. */
+  #checkTip(): void {
+    this.#database.checkRow?.('wallet_state');
   }
 }

@@ -183,7 +183,7 @@ export class ChecksummedDatabase implements Database {
       onBroken(damagedError(this.path, `a bit has flipped in the table ${broken.name}, which the next start corrects`));
   }
 
-  /** Like `check`, for one lazy row. */
+  /** Like `check`, for one row: see `suspectsAt`. */
   checkRow(name: string, ...key: readonly SqlParameter[]): void {
     if (this.#isCovering && !this.inTransaction) this.#repair(suspectsAt(this, this.#tables.get(name), key));
   }

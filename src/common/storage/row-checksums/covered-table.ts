@@ -115,6 +115,10 @@ export class CoveredTable {
     return `(${(this.#rule.where ?? '1').replaceAll('$.', `${row}.`)})`;
   }
 
+  get hasLazyRows(): boolean {
+    return this.#rule.lazy !== undefined;
+  }
+
   get isLazy(): string {
     return `(${(this.#rule.lazy ?? '0').replaceAll('$.', 't.')})`;
   }

@@ -73,10 +73,10 @@ export function* findSuspects(database: Database, tables: CoveredTables, withLaz
   return [...suspects, ...namesOf(database, unknown, JSON.stringify(known))];
 }
 
-/** Like `findSuspects`, for one lazy row. */
+/** Like `findSuspects`, for one row. In a table that has lazy rows, it must be one of those. */
 export function suspectsAt(database: Database, table: CoveredTable, key: readonly SqlParameter[]): string[] {
   const sql = `${comparison(table)}${key.map((_, place) => ` AND c.k${place}_u64 = ?`).join('')}`;
-  return suspectsAmong(database.all(sql, table.name + LAZY, ...key));
+  return suspectsAmong(database.all(sql, table.hasLazyRows ? table.name + LAZY : table.name, ...key));
 }
 
 /**
