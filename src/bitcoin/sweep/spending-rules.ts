@@ -14,6 +14,7 @@ import { costSat, FEE_INPUT_WEIGHT, followingSat, jobWeight, paysForObstacle, pa
 import { keptFunds, type KeptFunds } from './kept-funds.ts';
 import { jobOf, type Round } from './round.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
+import { walletInputsOf, type Sweep } from './sweep.ts';
 import { isFundedByWallet } from './worth.ts';
 
 /**
@@ -169,14 +170,19 @@ export function fairFeerate({ reserve }: SweepWallet, job: Job, numClaims: numbe
 /**
  * Returns true if a sweep should wait for the wallet's unconfirmed change, rather than spend UTXOs that mostly pay for
  * their own inputs. Every RBF attempt would have to outbid that fee, and the change might be too small for it.
+ *
+ * The same holds for a fee bump of the sweep `own`, since UTXOs that suited its first feerate may be too small now.
  */
-export function awaitsChange(wallet: SweepWallet, job: Job, { estimates, height }: Round): boolean {
+export function awaitsChange(wallet: SweepWallet, job: Job, { estimates, height }: Round, own?: Sweep): boolean {
   const left = blocksLeft({ deadline: job.deadline, height });
   if (left !== undefined && left <= spareBlocksOf(job)) return false;
   const estimate = estimateFor(estimates, left);
   const neededSat = costSat(job, estimate);
-  const amounts = wallet.reserve.utxos().map(({ amountSat }) => amountSat);
-  const worthwhile = amounts.filter((sat) => sat >= 2n * feeOf(FEE_INPUT_WEIGHT, estimate));
+  const held = own === undefined ? [] : walletInputsOf(own).map((utxo) => wallet.utxoSat(utxo));
+  const amounts = [...held, ...wallet.reserve.utxos().map(({ amountSat }) => amountSat)];
+  // An urgent sweep soon bids more than the estimate for its deadline.
+  const bidPerKw = isUrgent(job.deadline, height) ? Math.max(estimate, estimateFor(estimates, 1)) : estimate;
+  const worthwhile = amounts.filter((sat) => sat >= 2n * feeOf(FEE_INPUT_WEIGHT, bidPerKw));
   if (worthwhile.length === amounts.length || sumOf(worthwhile) >= neededSat) return false;
-  return wallet.ownChange().some(({ amountSat }) => amountSat >= 2n * neededSat);
+  return wallet.ownChange().some(({ txid, amountSat }) => txid !== own?.txid && amountSat >= 2n * neededSat);
 }

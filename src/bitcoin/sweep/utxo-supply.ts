@@ -276,9 +276,11 @@ export class UtxoSupply {
   awaited(job: Job, round: Round): 'urgent_claims' | 'second_utxo' | 'change' | undefined {
     const { wallet } = this.#options;
     if (mustWait(wallet, job, round)) return 'urgent_claims';
-    if (!job.isFunded || this.#heldSat(this.#sweepOf(job)) > 0n) return undefined;
-    if (wouldTieUpReserve(wallet, job, round)) return 'second_utxo';
-    return awaitsChange(wallet, job, round) ? 'change' : undefined;
+    if (!job.isFunded) return undefined;
+    const own = this.#sweepOf(job);
+    const holdsUtxos = this.#heldSat(own) > 0n;
+    if (!holdsUtxos && wouldTieUpReserve(wallet, job, round)) return 'second_utxo';
+    return awaitsChange(wallet, job, round, holdsUtxos ? own : undefined) ? 'change' : undefined;
   }
 
   fairFeerate(job: Job, numClaims: number, round: Round): number {
