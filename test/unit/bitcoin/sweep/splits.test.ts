@@ -496,8 +496,19 @@ it.each([
   ['does not without small UTXOs', 7, [544n], 2n * COST_SAT, false],
 ])('a claim beside unconfirmed change %s', (_name, blocks, utxosSat, changeSat, waits) => {
   const reserve = { utxos: () => utxosSat.map((amountSat) => ({ amountSat })) };
-  const wallet = { reserve, ownChange: () => [{ amountSat: changeSat }] };
+  const wallet = { reserve, ownChange: () => [{ txid: 'other', amountSat: changeSat }] };
   expect(awaitsChange(fake(wallet), claimJob([urgent(1, 100_000n, blocks)]), roundWith([]))).toBe(waits);
+});
+
+it.each([
+  ['waits if it has only small UTXOs', 543n, 'other', true],
+  ['does not if its own UTXO pays', COST_SAT, 'other', false],
+  ['does not for its own change', 543n, 'own', false],
+])('a fee bump beside unconfirmed change %s', (_name, heldSat, txid, waits) => {
+  const own = { txid: 'own', claimed: [], transaction: { ins: [{ hash: bytes(9), index: 0 }] } };
+  const reserve = { utxos: () => [{ amountSat: 543n }] };
+  const wallet = { reserve, utxoSat: () => heldSat, ownChange: () => [{ txid, amountSat: 2n * COST_SAT }] };
+  expect(awaitsChange(fake(wallet), claimJob([urgent(1)]), roundWith([]), fake(own))).toBe(waits);
 });
 
 it.each([
