@@ -174,7 +174,10 @@ export class DualFundingWatch {
       // Fee-bump our double spend once it has been unconfirmed for long enough. We derive its age from its lock time,
       // which we set to the current height when we created the transaction. A light node cannot tell whether the delay
       // is due to pinning or to full blocks, and always assumes pinning.
-      const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
+      const hasWaited = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
+      // A close just before the end of the first day had a smaller budget, and must not delay the reclaim of that day.
+      const stalledHeight = channel.data.openedAtHeight + STALLED_BLOCKS;
+      const isDue = hasWaited || (waiting.locktime < stalledHeight && height >= stalledHeight);
       return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
     }
     const reason = whyReclaimed(channel, height, isInMempool);
