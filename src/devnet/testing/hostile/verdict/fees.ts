@@ -55,12 +55,16 @@ export function feeLimits(evidence: Evidence): Limit[] {
 }
 
 /** A transaction that takes a coin back from a dual funding pays an estimate, or outbids the funding within a limit. */
-function reclaimingBudgetSat({ owner, weather }: Evidence, { spends, weight, height }: Mined): Sat {
+function reclaimingBudgetSat({ owner, weather, holdings }: Evidence, mined: Mined): Sat {
+  const { spends, weight, height, transaction } = mined;
   const contributed = spends.length === 1 ? owner.locks.contributed.get(spends[0] ?? '') : undefined;
   if (contributed === undefined) return 0n;
   // The 6-block estimate looks further back, so it can exceed that for the next block.
   const perKw = Math.max(weather.highestPerKw('nextPerKw', height), weather.highestPerKw('soonPerKw', height));
-  return maxOf(feeOf(weight + 40, perKw), outbiddingSat(contributed, height));
+  // After a reorg, the node's own transaction that made the UTXO may have to confirm along with it.
+  const parent = holdings.own.find(({ txid }) => txid === displayTxid(firstInputOf(transaction).txid));
+  const parentWeight = parent?.height === height ? parent.weight : 0;
+  return maxOf(feeOf(weight + parentWeight + 40, perKw), outbiddingSat(contributed, height));
 }
 
 /** Returns the budget of each output that the node may claim, by its key. */
