@@ -42,11 +42,15 @@ async function trial(flips: readonly Flip[]): Promise<string[]> {
 
 /** `runnel doctor --data` reports a missing migration as its only finding. */
 function doctorsMessages({ bob }: BusyMesh): string[] {
+  // The command opens the file read-only, and SQLite then ignores CHECK constraints.
+  bob.database.run('PRAGMA ignore_check_constraints = ON');
   try {
     return findingsOf(bob.database, () => {}).map(({ message }) => message);
   } catch (error) {
     if (error instanceof StorageError && error.code === 'storage_damaged') return [error.message];
     throw error;
+  } finally {
+    bob.database.run('PRAGMA ignore_check_constraints = OFF');
   }
 }
 
