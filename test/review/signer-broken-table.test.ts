@@ -17,9 +17,10 @@ function damage(database: ConnectedDatabase, change: string): void {
 
 it.each([
   ['goes on if it can correct the row', 'next_receive = next_receive | 64', []],
+  ['goes on if the correction satisfies a CHECK constraint again', 'id = id | 2', []],
   [
-    'stops if the bit has broken a constraint',
-    'id = id | 2',
+    'stops if the bit has turned a required 0 into NULL',
+    'restore_gap = NULL',
     [expect.stringMatching(/signer cannot go on: .*a bit has flipped in the table wallet_state/)],
   ],
 ])('a signer that discards a turn after a bit has flipped %s', async (_, change, problems) => {
