@@ -156,10 +156,17 @@ function emptyCloses(sat: Sat, lastHeight = 143): Facts {
 
 const split = (sat: Sat): Facts => ({ arrivals: [['hash', { amountSat: 100_000n }]], holdings: { own: [mined(sat)] } });
 
-const takeBack = (sat: Sat, days: number, lockedSat: Sat, addedSat = 50_000n): Facts => ({
-  contributed: [['utxo', { addedSat, lockedSat, height: 0 }]],
-  holdings: { own: [mined(sat, 'utxo', 144 * days)] },
-});
+function takeBack(sat: Sat, days: number, lockedSat: Sat, addedSat = 50_000n, parents: Facts[] = []): Facts {
+  const transaction = { ins: [{ hash: HASH, index: 0 }], outs: [] };
+  return {
+    contributed: [['utxo', { addedSat, lockedSat, height: 0 }]],
+    holdings: { own: [...parents, { ...mined(sat, 'utxo', 144 * days), transaction }] },
+  };
+}
+
+/** The node's own transaction that made the UTXO confirms at this height, and the reclaim in block 0. */
+const withParent = (sat: Sat, height: number): Facts =>
+  takeBack(sat, 0, 100_000n, 50_000n, [{ ...mined(0n, 'other', height), txid: hexOf(HASH.toReversed()) }]);
 
 const close = (costSat: Sat, isOpener: boolean): Facts => ({
   holdings: { cooperativeCloses: [{ mined: mined(costSat), costSat, isOpener }] },
@@ -239,6 +246,8 @@ const OF_ROWS: Case<Row>[] = [
     1_100n,
     100n,
   ],
+  ['taking back with its parent', 'taking back', (sat) => withParent(sat, 0), 2_200n, 100n],
+  ['taking back after its parent', 'taking back', (sat) => withParent(sat, -1), 1_100n, 100n],
   ['taking back for 1 %', 'taking back', (sat) => takeBack(sat, 0, 3_000_000n, 500_000n), 5_000n],
   ['taking back for 0.1 % a day', 'taking back', (sat) => takeBack(sat, 2, 3_000_000n), 6_000n],
   ['taking back for 2,000 sat a day', 'taking back', (sat) => takeBack(sat, 2, 100_000n), 4_000n],
