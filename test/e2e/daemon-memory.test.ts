@@ -71,7 +71,9 @@ describe('the space for young objects', () => {
         await new Promise(setImmediate);
       }
       console.log(JSON.stringify({ growth: half() / first, half: half() }));`;
-    const said = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { encoding: 'utf8' });
+    // While V8 marks the old objects in steps, it lends the space further pages, which would count as growth here.
+    const flags = ['--no-incremental-marking', '--input-type=module', '--eval'];
+    const said = execFileSync(process.execPath, [...flags, program], { encoding: 'utf8' });
     return JSON.parse(said) as { growth: number; half: number };
   }
 
