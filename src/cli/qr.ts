@@ -3,30 +3,12 @@ import { deflateSync } from 'node:zlib';
 import CRC32 from 'crc-32';
 import type { VerbSpec } from '../api/method.ts';
 import { qrModules, qrPath } from '../common/qr.ts';
+import { drawModules } from '../common/terminal-qr.ts';
 import { harmless } from '../common/text.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { writeNamedFile } from './files.ts';
 import type { Surroundings } from './main.ts';
 import type { QrWish } from './verbs.ts';
-
-// Themes change the first 16 colours of a terminal, but not 16 and 231, which are black and white.
-const WHITE = '\u001b[38;5;231m';
-const ON_WHITE = '\u001b[48;5;231m';
-const ON_BLACK = '\u001b[48;5;16m';
-const RESET = '\u001b[0m';
-
-/** Draws the code of a text with two modules in each character, black on white whatever the terminal's theme is. */
-export const terminalQr = (text: string): string => draw(qrModules(text));
-
-function draw(rows: readonly (readonly boolean[])[]): string {
-  const lines: string[] = [];
-  for (let y = 0; y < rows.length; y += 2) {
-    const cells = (rows[y] ?? []).map((isDark, x) => '█▀▄ '[(isDark ? 2 : 0) + (rows[y + 1]?.[x] ? 1 : 0)]);
-    // Some terminals leave a gap between lines, which only the background fills.
-    lines.push(`${WHITE}${cells.join('').replace(/█+/g, `${ON_WHITE}$&${ON_BLACK}`)}${RESET}\n`);
-  }
-  return lines.join('');
-}
 
 /** Returns the text to be scanned in a method's answer. Throws `NotDoneError` if it has none. */
 export function qrText({ cli: { qr } }: VerbSpec, output: unknown): string {
@@ -58,7 +40,7 @@ export function showQr(
     );
     return;
   }
-  surroundings[json ? 'err' : 'out'](`\n${draw(rows)}`);
+  surroundings[json ? 'err' : 'out'](`\n${drawModules(rows)}`);
   if (lines < neededLines)
     surroundings.err(`The QR code needs ${neededLines} lines, and this terminal has ${lines}. Zoom out to see all.\n`);
 }

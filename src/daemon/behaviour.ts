@@ -25,6 +25,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     maxUnfunded: { total: config.channel.maxPending, perPeer: config.channel.maxPendingPerPeer },
     maxPeerRiskSat: config.channel.maxPeerRiskSat,
     maxRiskSat: config.channel.maxRiskSat,
+    trustsAliases: config.sharedCluster,
     opensPrivately: config.channel.private,
     opensZeroFee: config.channel.zeroFee,
     refusesZeroFee: config.channel.refuseZeroFee,

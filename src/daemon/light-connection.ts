@@ -8,9 +8,8 @@ import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { repairFile } from '../adapters/sqlite/repair-file.ts';
 import { openDatabase } from '../adapters/sqlite/sqlite-database.ts';
 import type { Dialer } from '../adapters/tcp/dialer.ts';
-import { LightChain } from '../bitcoin/light/light-chain.ts';
+import { LightChain, type LightChainOptions } from '../bitcoin/light/light-chain.ts';
 import { BITCOIN_NETWORKS, signetOf, type BitcoinNetwork } from '../bitcoin/light/networks.ts';
-import type { PeerPoolOptions } from '../bitcoin/light/peer-pool.ts';
 import { isCheckable } from '../bitcoin/light/signet.ts';
 import type { ChainAlarms } from '../common/alarms/chain-alarms.ts';
 import type { Logger } from '../common/logging.ts';
@@ -67,8 +66,9 @@ export function connectLightChain(
   const log = logger.child({ component: 'chain' });
   const network = networkOf(config);
   const { database, wasDamaged } = openHeaders(join(config.dataDir, LIGHT_CHAIN_FILE), log);
-  const options: PeerPoolOptions = {
+  const options: LightChainOptions = {
     network,
+    findsOutputs: config.sharedCluster,
     database,
     transport: new TcpBitcoinTransport(dialer),
     clock: systemClock,

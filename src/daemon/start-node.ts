@@ -48,6 +48,7 @@ import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { dialableOf, discoveryOf } from './discovery.ts';
 import { readAcceptedDamage } from './doctor/accepted-damage.ts';
 import { ROW_CHECKS } from './doctor/row-checks.ts';
+import { readEntryPoints } from './entry-points.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
 import type { ReplicatedArchive } from './failover/replicated-archive.ts';
@@ -132,7 +133,8 @@ async function startWith(
       listen: config.listen,
       announce: config.announce,
       bootstrap: config.bootstrap,
-      relay: config.relay,
+      entryPoints: () => readEntryPoints(config.dataDir),
+      relay: { ...config.relay, usesPrivateNetworks: config.sharedCluster },
       limits: networkLimitsOf(config),
       chainHash,
     });

@@ -84,6 +84,8 @@ export interface LightningOptions extends FeatureTerms {
   /** The limits on the money at risk with one peer, and with all (default: see `riskLimits`). */
   readonly maxPeerRiskSat?: Sat | undefined;
   readonly maxRiskSat?: Sat | undefined;
+  /** The API accepts the alias of any node as a payee, which is safe only with play money (default: see `findPayee`). */
+  readonly trustsAliases?: boolean;
   /** The channels that the owner opens are private unless the call says otherwise (default: they are announced). */
   readonly opensPrivately?: boolean;
   /** The channels that the owner opens have zero-fee commitments if both sides support them (default: anchors). */

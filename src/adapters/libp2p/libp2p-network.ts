@@ -303,7 +303,9 @@ class Libp2pNetwork implements Network {
 
   #upkeep(running: Running): void {
     const { node, links } = running;
-    for (const peer of this.#named) this.#dialNamed(running, peer);
+    const { bootstrap = [], entryPoints, relay } = this.#options;
+    for (const peer of [...bootstrap, ...(entryPoints?.() ?? [])]) this.#dialNamed(running, peer, true);
+    for (const peer of relay?.via ?? []) this.#dialNamed(running, peer, false);
     for (const { remotePeer } of links.connections()) void restoreGossip(node, remotePeer);
     this.#tasks.after(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
   }
@@ -314,10 +316,9 @@ class Libp2pNetwork implements Network {
   }
 
   /** A bootstrap peer gets a link, since the graph is synced only over links. A relay needs just a connection. */
-  #dialNamed(running: Running, peer: KnownPeer): void {
-    const { nodeId, address } = peer;
+  #dialNamed(running: Running, { nodeId, address }: KnownPeer, isBootstrap: boolean): void {
     if (nodeId === this.nodeId || this.#misbehavingPeers.isRefused(nodeId)) return;
-    const needsLink = this.#options.bootstrap?.includes(peer) === true && running.handlers.mayLink?.(nodeId) !== false;
+    const needsLink = isBootstrap && running.handlers.mayLink?.(nodeId) !== false;
     const dial = (signal: AbortSignal): Promise<Connection> => this.#dial(running, nodeId, address, signal);
     (needsLink ? this.connect(nodeId, address) : this.#inTime(dial)).catch(() => {
       // The next round tries again.

@@ -12,6 +12,8 @@ export interface Libp2pNetworkOptions {
   readonly announce?: readonly string[];
   /** The nodes through which this one finds the others and gets the graph. */
   readonly bootstrap?: readonly KnownPeer[];
+  /** Returns more such nodes, which may change. The owner has not chosen them, so none is asked to be a relay. */
+  readonly entryPoints?: () => readonly KnownPeer[];
   readonly relay?: RelaySettings;
   /** The chain whose gossip is shared, as in BOLT 7. */
   readonly chainHash: Uint8Array;

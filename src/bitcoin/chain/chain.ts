@@ -71,6 +71,8 @@ export interface LightBackend {
    */
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
   peers(): readonly BitcoinPeerInfo[];
+  /** True if `outputAt` works nevertheless, for P2WSH outputs. */
+  readonly findsOutputs?: boolean;
   /** True on a custom signet, where our hard-coded block heights for the default signet do not apply. */
   readonly isCustomSignet?: boolean;
   /** True if the start has discarded the stored headers. */

@@ -20,6 +20,7 @@ import { estimateFeeratePerKw, NEEDED_BLOCKS, sampleOf } from './fee-estimator.t
 import { HeaderStore } from './header-store.ts';
 import { HeaderSync } from './header-sync.ts';
 import { LightFollower } from './light-follower.ts';
+import { OutputIndex } from './output-index.ts';
 import { PeerPool, type PeerPoolOptions } from './peer-pool.ts';
 import type { Peer } from './peer.ts';
 import { Race } from './race.ts';
@@ -39,6 +40,11 @@ const SLOW_CLOCK_SECONDS = 600;
 /** This is bitcoind's code for a height that it does not have. */
 const INVALID_PARAMETER = -8;
 
+export interface LightChainOptions extends PeerPoolOptions {
+  /** True to read the whole chain for `outputAt`, which only regtest is small enough for. */
+  readonly findsOutputs?: boolean;
+}
+
 /** Implements `Chain` over Bitcoin's P2P protocol. It trusts the miners' work, and no peer. */
 export class LightChain implements Chain {
   readonly light: LightBackend;
@@ -49,6 +55,7 @@ export class LightChain implements Chain {
   readonly #race: Race;
   readonly #blocks: BlockSource;
   readonly #relay: Relay;
+  readonly #outputs: OutputIndex | undefined;
   readonly #followers = new Set<LightFollower>();
   readonly #actor = createActor(lightChainMachine).start();
   #change = Promise.withResolvers<void>();
@@ -58,7 +65,7 @@ export class LightChain implements Chain {
   #cancelTimer: () => void = () => {};
 
   /** `wasDamaged` is true if the database's file had to be repaired or replaced. */
-  constructor(options: PeerPoolOptions, wasDamaged = false) {
+  constructor(options: LightChainOptions, wasDamaged = false) {
     const { database, network, clock } = (this.#options = options);
     database.migrate('light-chain', lightChainMigrations);
     const store = (this.#store = new HeaderStore(database, network));
@@ -68,12 +75,14 @@ export class LightChain implements Chain {
       peers: () =>
         peers().map(({ name, hasFilters, clockOffsetSeconds }) => ({ address: name, hasFilters, clockOffsetSeconds })),
       hadDamagedHeaders: wasDamaged || store.wasDamaged,
+      findsOutputs: options.findsOutputs === true,
       isCustomSignet: network.name === 'signet' && network.checkpoint.height === 0,
     };
     this.#sync = new HeaderSync({ network, store, clock, onChange: () => this.#wake() });
     this.#race = new Race(clock);
     this.#blocks = new BlockSource({ network, store, race: this.#race, peers });
     this.#relay = new Relay(clock, peers);
+    if (options.findsOutputs === true) this.#outputs = new OutputIndex(store, (ref) => this.#blocks.fetch(ref));
     this.#pool = new PeerPool(options, {
       onReady: (peer) => {
         this.#relay.greet(peer);
@@ -221,8 +230,9 @@ export class LightChain implements Chain {
     if (transactions.length > 0) this.#relay.send(transactions);
   }
 
-  async outputAt(): Promise<never> {
-    throw new NeedsFullNodeError('look up an output by its position in a block');
+  async outputAt(blockHeight: number, transactionIndex: number, outputIndex: number): ReturnType<Chain['outputAt']> {
+    if (this.#outputs === undefined) throw new NeedsFullNodeError('look up an output by its position in a block');
+    return this.#outputs.outputAt(blockHeight, transactionIndex, outputIndex);
   }
 
   async unspentOutput(): Promise<never> {

@@ -12,6 +12,7 @@ import { dashboardVerb } from '../local/dashboard.ts';
 import { doctorVerb } from '../local/doctor.ts';
 import { fetchVerb } from '../local/fetch.ts';
 import { initVerb } from '../local/init.ts';
+import { inviteVerb, joinVerb } from '../local/invitation-verbs.ts';
 import { passphraseVerb } from '../local/passphrase.ts';
 import { paywallImportVerb } from '../local/paywall-import.ts';
 import { playgroundVerb } from '../local/playground.ts';
@@ -102,6 +103,7 @@ export const coreCommands = [
     groups: { demo: 'Try what Runnel is for, with play money' },
     entries: {
       init: initVerb,
+      join: joinVerb,
       daemon: 'program',
       cluster: 'program',
       playground: playgroundVerb,
@@ -170,6 +172,7 @@ export const coreCommands = [
       connect: { text: renderConnected, arrange: splitAddress },
       disconnect: { text: () => 'disconnected' },
       peers: { text: renderPeers },
+      invite: inviteVerb,
     },
   }),
   commands({

@@ -14,12 +14,10 @@ import { CONFIG_FILE, loadConfig, type Config } from '../../daemon/config/config
 import { fileOfNode, makeNode, type NewNode } from '../../daemon/make-node.ts';
 import { birthHeightOn } from '../../lightning/backup/birthday.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
-import type { LocalVerb } from '../local/local-verbs.ts';
+import type { LocalRun as Call } from '../local/local-verbs.ts';
 import { isWord } from './answers.ts';
 import { askLine, missingFlags, SCRIPT_EXAMPLE, type Person } from './interview.ts';
 import { askSettings, laptopSettings, SETTING_FLAGS, withVariables, type Given, type Settings } from './settings.ts';
-
-type Call = Parameters<LocalVerb['run']>[0];
 
 interface Options {
   readonly restore?: boolean;
@@ -32,6 +30,15 @@ interface Options {
 const HEADER = '# `runneld --help` lists all settings.\n';
 
 export async function runInit(call: Call): Promise<void> {
+  const { made, facts, next } = await initNode(call);
+  const { ask, askSecret, out } = call.surroundings;
+  out(
+    call.json ? `${json(made)}\n` : `${ask === undefined || askSecret === undefined ? '' : '\n'}${facts}\n\n${next}\n`,
+  );
+}
+
+/** Makes the node. Resolves with what was made, as data and as text, and with the steps that follow. */
+export async function initNode(call: Call): Promise<{ made: object; facts: string; next: string }> {
   const { dataDir, surroundings } = call;
   const { environment, ask, askSecret, err } = surroundings;
   const options: Options = call.options;
@@ -63,7 +70,6 @@ export async function runInit(call: Call): Promise<void> {
     wordsFile,
     birthHeight: seed && birthHeightOf(config),
   };
-  if (call.json) return surroundings.out(`${json(made)}\n`);
   const facts = list({
     'node id': made.nodeId,
     network: made.network,
@@ -74,7 +80,7 @@ export async function runInit(call: Call): Promise<void> {
     seed: seed && `${join(dataDir, 'seed')}, ${made.encrypted ? 'encrypted' : 'not encrypted'}`,
     'its 24 words': wordsFile && `${wordsFile}: write them down, and delete this file`,
   });
-  surroundings.out(`${person === undefined ? '' : '\n'}${facts}\n\n${nextSteps(call, config, seed)}\n`);
+  return { made, facts, next: nextSteps(call, config, seed) };
 }
 
 function settingFlags({ options }: Call): Given {

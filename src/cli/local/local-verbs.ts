@@ -41,6 +41,9 @@ export interface LocalVerb {
   ): Promise<void>;
 }
 
+/** What a verb's `run` is called with. */
+export type LocalRun = Parameters<LocalVerb['run']>[0];
+
 /** `run` gets what the user asked for. */
 export function createLocalVerb(verb: LocalVerb, run: (verb: LocalVerb, call: LocalCall) => Promise<void>): Verb {
   const description = [`${verb.summary}.`, verb.description].filter(Boolean).join('\n\n');

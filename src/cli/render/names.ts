@@ -9,6 +9,9 @@ const ID_DIGITS = 16;
 /** Matches a single ASCII word that does not look like a node id. */
 const PLAIN_ALIAS = /^(?!0[23][0-9a-f]{2})[\w.-]+$/i;
 
+/** Tells whether an alias can stand in a command as it is. */
+export const isPlainAlias = (alias: string): boolean => PLAIN_ALIAS.test(alias) && !alias.startsWith('-');
+
 /** Quotes an alias that could be mistaken for a node id, for another hop or for the surrounding text. */
 const aliasText = (alias: string): string => (PLAIN_ALIAS.test(alias) ? alias : JSON.stringify(harmless(alias)));
 

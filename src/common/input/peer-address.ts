@@ -12,3 +12,7 @@ export function isPeerAddress(text: string): boolean {
 }
 
 export const isMultiaddr = (text: string): boolean => MULTIADDR.test(text);
+
+/** Returns the multiaddr of a TCP port at an IPv4 address or a host name. */
+export const multiaddrOf = (host: string, port: number): string =>
+  `/${/^[0-9.]+$/.test(host) ? 'ip4' : 'dns4'}/${host}/tcp/${port}`;

@@ -289,6 +289,8 @@ function contradictions(config: z.output<typeof configSchema>): string[] {
   }
   if (config.givenGraphFile !== undefined && config.network !== 'regtest')
     problems.push('given_graph_file: a made-up graph is for regtest only');
+  if (config.sharedCluster && config.network !== 'regtest')
+    problems.push('shared_cluster: this setting is for regtest only, since anybody can use any alias');
   if (chain.signetChallenge !== undefined && config.network !== 'signet') {
     problems.push('chain.signet_challenge: this setting applies only to signet, so remove it or set network to signet');
   }

@@ -72,6 +72,10 @@ export const configSchema = z.strictObject({
   bootstrap: list(peer, 256, `<node id>@${MESH_EXAMPLE}`)
     .default([])
     .describe('Mesh peers to stay connected to, for the graph and for finding other nodes: <node id>@<multiaddr>'),
+  sharedCluster: toggle.describe(
+    'For the nodes of a shared cluster on regtest, as `runnel join` makes them: accept any alias as a payee, use relays ' +
+      'in private networks, and verify announced channels even as a light node',
+  ),
   detoursFile: file
     .optional()
     .describe("For test clusters: file that redirects this node's peer connections through a proxy"),

@@ -2,12 +2,12 @@
 import { createServer, STATUS_CODES, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
+import { hostLimit } from '../../adapters/tcp/host-limit.ts';
 import { listenAt, listenProblem } from '../../adapters/tcp/listen.ts';
 import { ApiError } from '../../api/errors.ts';
 import { READY_PATH } from '../../api/request-limits.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { hostOf, isThisMachine } from '../../common/runtime/ip-address.ts';
 import { publicRoutes, type Router } from '../../sdk/checkout/public-routes.ts';
 import { Proxies } from '../../sdk/paywall/http/paid-request.ts';
 import type { RunningNode } from '../facade.ts';
@@ -106,17 +106,4 @@ const firstOf =
 function plain(response: ServerResponse, status: number, headers: Readonly<Record<string, string>> = {}): void {
   response.writeHead(status, { 'content-type': 'text/plain', 'access-control-allow-origin': '*', ...headers });
   response.end(`${STATUS_CODES[status]}\n`);
-}
-
-/** Returns a listener that drops the connections which another machine has beyond `max`. */
-export function hostLimit(max: number): (socket: Socket) => void {
-  const hosts = new Map<Socket, string>();
-  return (socket) => {
-    const { remoteAddress = '' } = socket;
-    if (isThisMachine(remoteAddress)) return;
-    const host = hostOf(remoteAddress);
-    if ([...hosts.values()].filter((other) => other === host).length >= max) return void socket.destroy();
-    hosts.set(socket, host);
-    socket.once('close', () => hosts.delete(socket));
-  };
 }

@@ -20,6 +20,7 @@ import { freePorts, isPortFree, reservePorts } from './ports.ts';
 import type { ProcessGroup } from './process.ts';
 import { programPath } from './programs.ts';
 import { writeScript } from './script.ts';
+import type { Sharing } from './sharing/sharing.ts';
 import { SIGNED_NODE, startClusterSigner, type SignerProcess } from './signer-process.ts';
 import type { Settings, StateFolder } from './state.ts';
 import { TOWER_NAME, TowerProcess } from './tower-process.ts';
@@ -75,6 +76,7 @@ export interface ClusterStart {
   readonly lndApi?: boolean | undefined;
   readonly hasSigner?: boolean | undefined;
   readonly network?: NetworkPlan | undefined;
+  readonly sharing?: Sharing | undefined;
   readonly onStarted?: (name: string) => void;
 }
 
@@ -89,6 +91,7 @@ export async function startCluster({
   lndApi = false,
   hasSigner = false,
   network,
+  sharing,
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
   const listed = layoutOf(settings).nodes;
@@ -98,9 +101,10 @@ export async function startCluster({
   const standIns =
     network && new (await import('../stand-ins/cluster.ts')).ClusterStandIns(network, group, state, nodes);
   const nostrRelay = await startNostrRelay(group, state);
-  const [p2pPort] = await freePorts(1);
+  const [p2pPort] = sharing === undefined ? await freePorts(1) : [sharing.share.chainPort];
   const chain = await ChainProcess.start(group, {
     p2pPort,
+    hasGuests: sharing !== undefined,
     mempool,
     kind: chainFor(foreign, settings.chain),
     isShared: isMixed,
@@ -155,7 +159,7 @@ export async function startCluster({
     const gateway = standIns?.gatewayOf(given);
     if (standIns !== undefined && gateway === undefined) own.push('--given-graph-file', standIns.graphPath);
     const options = { ...optionsOf(name, ownPort), ...ports, implementation, gateway, alias, servesLnd, flags: own };
-    const node = await NodeProcess.start(group, options);
+    const node = await NodeProcess.start(group, { ...options, sharedAt: sharing?.host });
     try {
       if (implementation === undefined) await tower?.watchFor(node);
       return announced(node);

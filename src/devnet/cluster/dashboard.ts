@@ -25,6 +25,8 @@ export interface DashboardOptions {
   readonly edges: readonly Edge[];
   readonly traffic: Traffic;
   readonly blockIntervalSeconds: number;
+  /** The link with which guests join a shared cluster. */
+  readonly invitation?: string | undefined;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   /** The control server's errors are appended to this file. */
@@ -66,6 +68,7 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
     lessons,
     traffic,
     blockIntervalSeconds,
+    invitation: options.invitation,
     logger,
   });
   const topology = options.changeable && new TopologyControl({ ...options.changeable, control, traffic });

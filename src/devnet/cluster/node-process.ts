@@ -1,6 +1,6 @@
 /** Runs a node of the cluster. */
 import { rmSync } from 'node:fs';
-import { isMultiaddr } from '../../common/input/peer-address.ts';
+import { isMultiaddr, multiaddrOf } from '../../common/input/peer-address.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import type { Implementation } from './choices.ts';
 import { DaemonProcess, type ApiPlace, type DaemonOptions } from './daemon-process.ts';
@@ -20,6 +20,8 @@ export interface NodeProcessOptions extends DaemonOptions {
   readonly alias?: string | undefined;
   /** True if the flags turn lnd's API on. */
   readonly servesLnd?: boolean;
+  /** The host at which the guests of a shared cluster reach this machine. */
+  readonly sharedAt?: string | undefined;
 }
 
 export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
@@ -36,7 +38,7 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
    */
   static async start(group: ProcessGroup, options: NodeProcessOptions): Promise<NodeProcess> {
     const { name, alias = name, port, lightningPort = 0, flags = [], implementation } = options;
-    const listen = ['--listen', addressOf(port), '--lightning-listen', `127.0.0.1:${lightningPort}`];
+    const listen = [...meshFlags(port, options.sharedAt), '--lightning-listen', `127.0.0.1:${lightningPort}`];
     // The detours of an earlier run lead to a proxy that is gone.
     const detours = detoursPath(options.dataDir);
     rmSync(detours, { force: true });
@@ -146,4 +148,11 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
   }
 }
 
-const addressOf = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`;
+const addressOf = (port: number): string => multiaddrOf('127.0.0.1', port);
+
+function meshFlags(port: number, sharedAt: string | undefined): string[] {
+  if (sharedAt === undefined) return ['--listen', addressOf(port)];
+  const announced = `${multiaddrOf(sharedAt, port)},${addressOf(port)}`;
+  // A guest as a relay would lead around the links that the cluster delays or cuts.
+  return ['--listen', multiaddrOf('0.0.0.0', port), '--announce', announced, '--shared-cluster', '--relay-count', '0'];
+}

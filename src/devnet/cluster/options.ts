@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { pastedWord } from '../../common/input/clean.ts';
 import { parseSeconds } from '../../common/input/durations.ts';
+import { isClusterHost } from '../../common/input/invitation.ts';
 import { profileNames, type LinkProfile } from '../link-shaping/shape.ts';
 import {
   MAX_PER_SECOND,
@@ -53,6 +55,8 @@ export interface ClusterOptions {
   readonly signer?: boolean;
   /** True to have the nodes serve lnd's API. */
   readonly lndApi?: boolean;
+  /** Opens the cluster to other machines, at this address of its own, or with `true` at the one in its network. */
+  readonly share?: string | true;
   readonly dashboard: boolean;
   /** The dashboard's port; any free port if undefined. */
   readonly dashboardPort?: number;
@@ -88,6 +92,7 @@ Examples:
   $ ${program} --standby                # kill alice, and watch her standby take over
   $ ${program} --signer                 # alice cannot spend more than her signer allows
   $ ${program} --lnd-api                # for lncli, LNbits, Ride The Lightning and ln-service
+  $ ${program} --share                  # others join from their machines with one link
   $ ${program} --check --json`;
 
 /** Makes the command. `program` is how the user calls it: `scripts/cluster` or `runnel cluster`. */
@@ -201,6 +206,15 @@ export function createClusterCommand(program: string): Command {
     )
     .option('--signer', "Keep alice's keys in a validating signer; --check has her break its limit, and kills it")
     .option('--lnd-api', "Serve lnd's gRPC and REST API on every node, for lncli and other programs written for lnd")
+    .addOption(
+      new Option(
+        '--share [address]',
+        'Let other machines join, and print their invitation; the address is the IPv4 address or host name at which ' +
+          'they reach this machine (default: its address in its network)',
+      )
+        .argParser(sharedHost)
+        .conflicts(['with', 'graph', 'check', 'dashboard']),
+    )
     .option(
       '--dashboard-port <port>',
       'Port of the dashboard, which shows all nodes (default: any free port)',
@@ -248,6 +262,14 @@ export function exitStatusOf(error: unknown): number | undefined {
 function folder(text: string): string {
   if (text !== '' && !text.startsWith('-')) return text;
   throw new InvalidArgumentError('Expected the name of a folder.');
+}
+
+function sharedHost(text: string): string {
+  const host = pastedWord(text);
+  if (isClusterHost(host) && host !== '0.0.0.0' && host.length <= 128) return host;
+  throw new InvalidArgumentError(
+    'Expected the IPv4 address or the host name at which guests reach this machine, without a port.',
+  );
 }
 
 function perSecond(text: string): number {

@@ -30,13 +30,14 @@ import { assertPortFree } from './ports.ts';
 import { ProcessGroup, type ManagedProcess } from './process.ts';
 import { renderOutcome, renderReport, reportData, type Report } from './report.ts';
 import { apiPortsOf, chooseSettings } from './settings.ts';
+import { openToGuests, planSharing, type Sharing } from './sharing/sharing.ts';
 import { assertSignerFits, checkSigner } from './signer-process.ts';
 import { channelEnds, takeFirstSnapshot, takeLaterSnapshot, type NodeSnapshot } from './snapshot.ts';
 import { resume } from './snapshots/resume.ts';
 import { nodesOf, savedMesh, unpack } from './snapshots/unpack.ts';
 import { addStandby, assertStandbyFits, checkFailover, dialPeers, startLog } from './standby/standby.ts';
 import { StateError, StateFolder, type Settings } from './state.ts';
-import { invitation, stayUp } from './stay-up.ts';
+import { guestHints, invitation, stayUp } from './stay-up.ts';
 import { range, type Edge } from './topology.ts';
 import { Traffic } from './traffic.ts';
 
@@ -45,6 +46,7 @@ interface Running {
   readonly cluster: Cluster;
   readonly traffic: Traffic;
   readonly dashboard: Dashboard | undefined;
+  readonly sharing: Sharing | undefined;
 }
 
 /** With these, prices in other currencies can be tried without any network. */
@@ -93,20 +95,25 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
   let running: Running | undefined;
   let visit: OpenGuest | undefined;
   let unregister = (): void => {};
+  let closeFaucet: (() => Promise<void>) | undefined;
   const life = async (): Promise<'over'> => {
     if (saved !== undefined && state.load() !== undefined) {
       const advice = 'leave --from out to continue with it, or choose another folder';
       throw new StateError('other_cluster', `${state.path} has a cluster already: ${advice}`);
     }
     const settings = await chooseSettings({ ...options, chain }, state, given);
-    const embeddedOnly = options.chainBackend === 'p2p' ? '--chain-backend p2p' : options.mempool && '--mempool';
+    const embeddedOnly =
+      options.chainBackend === 'p2p'
+        ? '--chain-backend p2p'
+        : (options.mempool && '--mempool') || (options.share && '--share');
     if (embeddedOnly !== undefined && settings.chain !== 'embedded') {
       const message = `${embeddedOnly} needs the built-in chain: leave out --chain bitcoind and --with`;
       throw new RunnelError('needs_embedded_chain', message);
     }
     if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain, mempool: options.mempool });
     const edges = edgesOf(layoutOf(settings));
-    running = await bringUp({ options, settings, edges, group, state, progress, flags, network });
+    const sharing = options.share === undefined ? undefined : await planSharing(options.share, state, options.basePort);
+    running = await bringUp({ options, settings, edges, group, state, progress, flags, network, sharing });
     const { cluster, dashboard } = running;
     if (dashboard !== undefined) unregister = registerCluster(state.path, dashboard.link);
     if (cluster.standby !== undefined) await dialPeers(cluster, layoutOf(settings));
@@ -116,9 +123,12 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       // The command line counts more than the shapes in the file.
       await shapeLinks(cluster, options);
     }
+    const links = { dashboard: dashboard?.link, invitation: sharing?.link };
+    if (sharing !== undefined && dashboard !== undefined)
+      closeFaucet = await openToGuests(sharing, cluster, dashboard.control, state);
     if (saved !== undefined && !options.check && !options.given.has('payments')) {
       // The mesh stays as it was saved.
-      if (options.json) process.stdout.write(`${json({ dashboard: dashboard?.link })}\n`);
+      if (options.json) process.stdout.write(`${json(links)}\n`);
       hasFailed = false;
     } else if (guest === undefined) {
       const tried =
@@ -133,7 +143,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       const signed = options.check ? await withSigner(cluster, cheated, progress) : cheated;
       const report = options.check ? await withFailover(cluster, signed, settings, progress) : signed;
       hasFailed = report.problems.length > 0;
-      show(report, dashboard?.link, options, progress);
+      show(report, links, options, progress);
     } else {
       visit = await guest.open(cluster, state, dashboard);
       hasFailed = false;
@@ -153,6 +163,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       });
       const say = (text: string): unknown => process.stderr.write(text);
       say(`\n${visit?.invitation ?? invitation({ ...running, options, state })}\n`);
+      if (running.sharing !== undefined) say(guestHints(running.sharing, running.cluster));
       await stayUp({ ...running, options, until: Promise.race([asked, left]) });
       if (!signal.aborted) {
         hasFailed = true;
@@ -165,6 +176,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
     unregister();
     running?.traffic.set(0);
     try {
+      await closeFaucet?.();
       await visit?.close();
       await running?.dashboard?.close();
     } finally {
@@ -187,6 +199,7 @@ interface BringUp {
   readonly progress: Progress;
   readonly flags: readonly string[];
   readonly network: NetworkPlan | undefined;
+  readonly sharing: Sharing | undefined;
 }
 
 /**
@@ -195,6 +208,7 @@ interface BringUp {
  */
 async function bringUp({ options, settings, edges, group, state, progress, ...given }: BringUp): Promise<Running> {
   const { seed, chain } = settings;
+  const { sharing } = given;
   const count = layoutOf(settings).nodes.length;
   const channels = edges.length === 1 ? '1 channel' : `${edges.length} channels`;
   const shape = settings.layout === undefined ? settings.topology : channels;
@@ -220,12 +234,13 @@ async function bringUp({ options, settings, edges, group, state, progress, ...gi
   const traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`));
   // The channels of a saved mesh are not known yet. Without a dashboard they never are, and any node pays any other.
   if (options.from === undefined) traffic.follow(layoutOf(settings));
-  if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined };
+  if (options.check || !options.dashboard) return { cluster, traffic, dashboard: undefined, sharing };
   const dashboard = await startDashboard({
     cluster,
     edges,
     traffic,
     changeable: { cluster, state, basePort: options.basePort },
+    invitation: sharing?.link,
     blockIntervalSeconds: options.blockInterval,
     port: options.dashboardPort ?? 0,
     logPath: state.logPath('dashboard'),
@@ -236,7 +251,7 @@ async function bringUp({ options, settings, edges, group, state, progress, ...gi
     // If no browser can be opened, the user still has the link above.
     await openPage(state.path, dashboard.link, process.env).catch(() => {});
   }
-  return { cluster, traffic, dashboard };
+  return { cluster, traffic, dashboard, sharing };
 }
 
 async function shapeLinks({ links }: Cluster, { links: profile }: ClusterOptions): Promise<void> {
@@ -300,9 +315,9 @@ async function withFailover(cluster: Cluster, report: Report, { seed }: Settings
   return { ...report, failover, problems: [...report.problems, ...failover.problems] };
 }
 
-function show(report: Report, dashboard: string | undefined, options: ClusterOptions, progress: Progress): void {
+function show(report: Report, links: object, options: ClusterOptions, progress: Progress): void {
   process.stdout.write(
-    options.json ? `${json({ ...reportData(report), dashboard })}\n` : `\n${renderReport(report)}\n\n`,
+    options.json ? `${json({ ...reportData(report), ...links })}\n` : `\n${renderReport(report)}\n\n`,
   );
   const { problems, outcomes, cheat, failover, nodes } = report;
   for (const problem of problems) progress.say(`OFF: ${problem}`);

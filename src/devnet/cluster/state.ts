@@ -119,7 +119,7 @@ export class StateFolder {
   }
 }
 
-function jsonOf(path: string): unknown {
+export function jsonOf(path: string): unknown {
   try {
     return JSON.parse(readFileSync(path, 'utf8'));
   } catch (error) {

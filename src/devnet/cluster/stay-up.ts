@@ -1,12 +1,14 @@
 /** Keeps the cluster running after its first payments, and says what to try then. */
 import { dirname } from 'node:path';
 import { shellWord } from '../../adapters/process/shell.ts';
+import { terminalQr } from '../../common/terminal-qr.ts';
 import { isProvider } from '../topology/newcomers.ts';
 import { labelOf } from './choices.ts';
 import type { Cluster } from './cluster.ts';
 import type { Dashboard } from './dashboard.ts';
 import { layoutOf } from './layout.ts';
 import type { ClusterOptions } from './options.ts';
+import type { Sharing } from './sharing/sharing.ts';
 import type { StateFolder } from './state.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -102,6 +104,19 @@ ${graphHints(cluster, dashboard !== undefined)}${failoverHints(cluster, dashboar
 ${first} is short for runnel --datadir ${shellWord(state.dataDir(first))}
 Logs: ${dirname(state.logPath(first))}    Chain: ${chain.url} (bitcoind's RPC; cookie in ${chain.cookieFile})
 Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(state.path)} to continue` : ' and deletes their data'}.`;
+}
+
+/** Comes last, so that the host can show the end of the terminal to the room. */
+export function guestHints({ host, share, link }: Sharing, { nodes, standby }: Cluster): string {
+  const meshPorts = [...nodes, ...(standby === undefined ? [] : [standby.daemon])].map(({ options }) => options.port);
+  const ports = [...meshPorts, share.chainPort, share.faucetPort].toSorted((a, b) => a - b);
+  return `
+Guests reach this machine at ${host}, on the TCP ports ${ports.join(', ')}.
+${process.stderr.isTTY ? `\n${terminalQr(link)}` : ''}
+To join from another machine, run:
+
+  runnel join ${link}
+`;
 }
 
 function graphHints({ nodes, standIns }: Cluster, takesCommands: boolean): string {

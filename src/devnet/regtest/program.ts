@@ -3,6 +3,7 @@ import { pino, type Logger } from 'pino';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { readableLine } from '../../adapters/process/pino-logger.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
+import { spendsFaucet } from '../cluster/chain/faucet.ts';
 import type { MempoolKind } from '../cluster/choices.ts';
 import { ChainFolder } from './chain-folder.ts';
 import { type ChainBrokenError, EmbeddedChain } from './embedded-chain.ts';
@@ -25,6 +26,7 @@ export interface ChainProgramOptions {
   readonly datadir: string;
   readonly rpcport: number;
   readonly p2pPort?: number;
+  readonly p2pShared?: boolean;
   readonly blockInterval?: number;
   readonly maxmempool?: number;
   readonly mempool?: MempoolKind;
@@ -36,7 +38,7 @@ export async function runChainProgram(options: ChainProgramOptions): Promise<voi
 }
 
 async function start(options: ChainProgramOptions): Promise<void> {
-  const { datadir, rpcport, p2pPort, blockInterval, maxmempool, mempool } = options;
+  const { datadir, rpcport, p2pPort, p2pShared = false, blockInterval, maxmempool, mempool } = options;
   const folder = new ChainFolder(datadir);
   const { repairedBytes } = folder;
   if (repairedBytes > 0) log.warn({ repairedBytes }, 'removed an incomplete record from the end of the chain file');
@@ -51,8 +53,10 @@ async function start(options: ChainProgramOptions): Promise<void> {
     stopping = true;
     end(reason).catch((error: unknown) => fail(error));
   };
+  // The faucet's UTXOs need no key, so peers could otherwise take them without the invitation's secret.
+  const node = new P2pNode(chain, { refuses: p2pShared ? spendsFaucet : undefined });
   // Whoever finds the file `rpcport` may dial both ports.
-  const p2p = p2pPort === undefined ? undefined : await startP2pServer(new P2pNode(chain), p2pPort, datadir);
+  const p2p = p2pPort === undefined ? undefined : await startP2pServer(node, p2pPort, datadir, p2pShared);
   const server = await startChainServer({
     chain,
     clock: systemClock,

@@ -132,12 +132,12 @@ export function replaceFile(path: string, text: string): void {
 }
 
 /** Rejects with `ChainPortInUseError`. */
-export function listen(server: Server, port: number): Promise<void> {
+export function listen(server: Server, port: number, host = '127.0.0.1'): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) => {
       reject(cause.code === 'EADDRINUSE' ? new ChainPortInUseError(port, cause) : cause);
     });
-    server.listen(port, '127.0.0.1', resolve);
+    server.listen(port, host, resolve);
   });
 }
 

@@ -94,10 +94,10 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     channelStandings: () => channelStandings(channels, inboundFeeOf),
   });
-  const light = options.chain.light && {
-    ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),
-    isTrusted,
-  };
+  const light: LightGossip | undefined =
+    options.chain.light === undefined || options.chain.light.findsOutputs === true
+      ? undefined
+      : { ownOutput: (shortChannelId) => ownOutput(channels, shortChannelId), isTrusted };
   const stakeOf = (nodeId: NodeId): Stake => {
     if (!isKept(nodeId)) return 'none';
     return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';

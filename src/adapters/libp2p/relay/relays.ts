@@ -7,9 +7,10 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { DEFAULT_RELAY_COUNT, type NetworkLimits } from '../../../lightning/network/limits.ts';
 import type { NetworkHandlers, Reachability } from '../../../lightning/network/network.ts';
 import { deadline } from '../../tcp/deadline.ts';
+import { isNeighbour } from '../../tcp/inbound-rate.ts';
 import type { NodeServices } from '../create-node.ts';
 import { abortConnection } from '../disconnect.ts';
-import { isDirect, isPublic, isRelayed, relayOf, withoutPeer, type Relay } from '../multiaddrs.ts';
+import { firstHostOf, isDirect, isPublic, isRelayed, relayOf, withoutPeer, type Relay } from '../multiaddrs.ts';
 import { nodeIdOf } from '../node-ids.ts';
 import { onionTargetOf } from '../tor-addresses.ts';
 import { RelayServer } from './relay-server.ts';
@@ -29,6 +30,8 @@ export interface RelaySettings {
   readonly via?: readonly KnownPeer[];
   /** The number of relays at which this node reserves. */
   readonly count?: number;
+  /** Whether a peer in a private network may be a relay too, as in a mesh that has no public node. */
+  readonly usesPrivateNetworks?: boolean;
 }
 
 export interface RelaysOptions {
@@ -77,6 +80,8 @@ export class Relays {
       chosen: (settings.via ?? []).map(({ nodeId }) => nodeId),
       timeoutMs: limits.pingTimeoutMs,
       isPublic: () => this.#isPublic(),
+      suitsRelay: (address) =>
+        isPublic(address) || (settings.usesPrivateNetworks === true && isNeighbour(firstHostOf(address))),
       mayAsk: (nodeId) => (isKept(nodeId) && this.#isSought(nodeId)) || named.some((peer) => peer.nodeId === nodeId),
       isKept,
       stopping,

@@ -19,6 +19,8 @@ export interface ReservationsOptions {
   readonly chosen: readonly NodeId[];
   readonly timeoutMs: number;
   readonly isPublic: () => boolean;
+  /** Whether others can probably reach a peer that this node has dialled at this address. */
+  readonly suitsRelay: (address: Multiaddr) => boolean;
   /** Whether a peer may be asked. A stranger is not, since a relay sees who dials this node and can keep them away. */
   readonly mayAsk: (nodeId: NodeId) => boolean;
   readonly isKept: (nodeId: NodeId) => boolean;
@@ -63,8 +65,8 @@ export class Reservations {
   /** The peers whose answer is awaited. */
   readonly #asked = new Set<NodeId>();
   readonly #refusals = new WeakMap<Connection, Refusal>();
-  /** The connections that this node has dialled to public addresses. */
-  readonly #toPublicHosts = new WeakSet<Connection>();
+  /** The connections that this node has dialled to addresses that suit a relay. */
+  readonly #toReachableHosts = new WeakSet<Connection>();
   /** The peers that may be relays, with the addresses at which they were last dialled. */
   readonly #candidates = new BoundedMap<NodeId, Multiaddr>(MAX_CANDIDATES);
 
@@ -72,7 +74,8 @@ export class Reservations {
     this.#node = node;
     this.#options = options;
     node.addEventListener('connection:open', ({ detail: connection }) => {
-      if (connection.direction === 'outbound' && isPublic(connection.remoteAddr)) this.#toPublicHosts.add(connection);
+      if (connection.direction === 'outbound' && options.suitsRelay(connection.remoteAddr))
+        this.#toReachableHosts.add(connection);
     });
   }
 
@@ -122,9 +125,9 @@ export class Reservations {
 
   /** Only a dial shows that a peer is public. The address that a peer comes from may be that of its NAT. */
   #mayAskAt(nodeId: NodeId, dialled: Multiaddr | undefined): boolean {
-    const { chosen, mayAsk } = this.#options;
+    const { chosen, mayAsk, suitsRelay } = this.#options;
     if (chosen.includes(nodeId)) return true;
-    return dialled !== undefined && isPublic(dialled) && mayAsk(nodeId) && !this.#options.isPublic();
+    return dialled !== undefined && suitsRelay(dialled) && mayAsk(nodeId) && !this.#options.isPublic();
   }
 
   /** Sorts out most connections cheaply, since a hub has thousands and looks at them in each round. */
@@ -134,7 +137,7 @@ export class Reservations {
     let needsRelay: boolean | undefined;
     return connections.filter((connection) => {
       if (chosen.length > 0 && chosen.includes(nodeIdOf(connection.remotePeer.toString()) ?? '')) return true;
-      return this.#toPublicHosts.has(connection) && (needsRelay ??= !this.#options.isPublic());
+      return this.#toReachableHosts.has(connection) && (needsRelay ??= !this.#options.isPublic());
     });
   }
 

@@ -3,6 +3,7 @@ import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { pastedId } from '../../../common/input/clean.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
+import type { LightningOptions } from '../../../lightning/options.ts';
 import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { ChannelGraph } from '../../../lightning/routing/graph/channel-graph.ts';
 import { ApiError } from '../../errors.ts';
@@ -18,6 +19,7 @@ export interface KnownNodes extends NodeNames {
   /** The peers that the user connected to by their full id. */
   readonly chosenPeers: Pick<ReadonlySet<NodeId>, 'has'>;
   readonly channels: Pick<ChannelManager, 'all'>;
+  readonly options?: Pick<LightningOptions, 'trustsAliases'>;
 }
 
 const NODE_ID_DIGITS = 66;
@@ -70,7 +72,7 @@ function findTrusted(
 ): NodeId {
   const name = ref.trim();
   const found = findNode(node, name);
-  if (found === name.toLowerCase() || isTrusted(node, found)) return found;
+  if (found === name.toLowerCase() || node.options?.trustsAliases === true || isTrusted(node, found)) return found;
   const message = `expected a full node id, got ${name}, which any node could use as its alias or id prefix`;
   throw new ApiError('refused', 'node_id_needed', message, {
     details: { nodeId: found },
@@ -82,11 +84,11 @@ function findTrusted(
 export function nodesCalled(node: NodeNames, ids: ReadonlySet<NodeId>, word: string): Candidate<NodeId>[] {
   const digits = word.toLowerCase();
   const isId = FIRST_DIGITS.test(digits);
-  const wanted = comparable(word);
+  const wanted = comparableAlias(word);
   return [...ids].flatMap((nodeId) => {
     if (isId && !nodeId.startsWith(digits)) return [];
     const alias = aliasOf(node, nodeId);
-    const isMeant = isId || (alias !== undefined && comparable(alias) === wanted);
+    const isMeant = isId || (alias !== undefined && comparableAlias(alias) === wanted);
     return isMeant ? [{ id: nodeId, label: alias, value: nodeId }] : [];
   });
 }
@@ -100,7 +102,7 @@ export const knownIds = ({ nodeId, graph, peers, channels }: KnownNodes): Readon
   ]);
 
 /** Aliases that look alike count as the same, so that nobody can pass for another by a capital letter or a space. */
-const comparable = (alias: string): string => pastedId(alias.normalize('NFKC'));
+export const comparableAlias = (alias: string): string => pastedId(alias.normalize('NFKC'));
 
 const isChosen = ({ chosenPeers, channels }: KnownNodes, nodeId: NodeId): boolean =>
   chosenPeers.has(nodeId) ||

@@ -18,6 +18,9 @@ export const faucetScript = Uint8Array.of(0x51);
 export const faucetOutput = Uint8Array.of(0, 32, ...sha256(faucetScript));
 export const faucetAddress = segwitAddress(faucetOutput, networks.regtest);
 
+export const spendsFaucet = ({ ins }: Transaction): boolean =>
+  ins.some(({ witness }) => equals(witness.at(-1) ?? new Uint8Array(), faucetScript));
+
 /** By a rule of consensus, the reward of a block can be spent only after this many blocks. */
 export const COINBASE_MATURITY = 100;
 /** A payment with its change weighs less than this. */

@@ -57,6 +57,8 @@ export const meshSchema = z.object({
   /** Present once a command has changed more than the interval of blocks. */
   chainRules: chainRulesSchema.optional(),
   traffic: z.object({ perSecond, succeeded: count, failed: count, failures: z.record(z.string(), count).optional() }),
+  /** The link with which guests join a shared cluster. */
+  invitation: z.string().optional(),
 });
 export type Mesh = z.output<typeof meshSchema>;
 

@@ -44,6 +44,8 @@ export interface ControlOptions {
   readonly mining?: { readonly clock: Clock; readonly pollMs: number };
   readonly traffic: Traffic;
   readonly blockIntervalSeconds: number;
+  /** The link with which guests join a shared cluster. */
+  readonly invitation?: string | undefined;
   readonly logger: Pick<Logger, 'debug' | 'warn'>;
 }
 
@@ -76,7 +78,10 @@ export class ClusterControl {
       ...options.mining,
       addressOf: async (name) => (await this.node(name).client.newaddress()).address,
       warp: options.warp,
-      aroundWarp: (work) => this.paused('warps', work),
+      aroundWarp: async (work) => {
+        this.assertNoGuests('they would refuse blocks from the future');
+        await this.paused('warps', work);
+      },
       onError: (error) => logger.debug({ err: error }, 'could not mine'),
     });
     const poll = tower && setInterval(() => this.#touch(), TOWER_POLL_MS).unref();
@@ -134,7 +139,7 @@ export class ClusterControl {
 
   /** Returns the current state of the mesh, but with what chain and tower said last. */
   get lastMesh(): Mesh {
-    const { nodes, chain, cheats, lessons, traffic } = this.#options;
+    const { nodes, chain, cheats, lessons, traffic, invitation } = this.#options;
     const { rules } = this.chain;
     return {
       phase: this.#phase,
@@ -155,6 +160,7 @@ export class ClusterControl {
       blockIntervalSeconds: this.#phase === 'ready' ? rules.autoMine.everySeconds : this.#options.blockIntervalSeconds,
       ...(!isPlain(rules) && { chainRules: rules }),
       traffic: traffic.status,
+      ...(invitation !== undefined && { invitation }),
     };
   }
 
@@ -184,6 +190,14 @@ export class ClusterControl {
     if (standby === undefined || (name !== undefined && name !== standby.node.name)) return;
     throw new ApiError('refused', 'has_standby', `a cluster with a standby cannot do that, since ${refusals[work]}`, {
       hint: 'start a cluster without --standby',
+    });
+  }
+
+  /** Throws `ApiError` if the cluster is shared. `harm` says what the command would do to guests. */
+  assertNoGuests(harm: string): void {
+    if (this.#options.invitation === undefined) return;
+    throw new ApiError('refused', 'has_guests', `a cluster with guests cannot do that, since ${harm}`, {
+      hint: 'start a cluster without --share',
     });
   }
 

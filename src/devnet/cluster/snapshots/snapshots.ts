@@ -109,6 +109,7 @@ export class ClusterSnapshots {
 
   async revert(id: string): Promise<void> {
     const { cluster, state, control, traffic } = this.#options;
+    control.assertNoGuests('their channels and their chain would not go back');
     const { nodes, running, parts } = this.#find(id);
     await this.#paused('goes back to a snapshot', async () => {
       await endAll(cluster, 'kill');

@@ -1,4 +1,5 @@
 /** Lets the embedded chain answer Bitcoin's P2P protocol, as Bitcoin Core answers a peer that has dialled it. */
+import type { Transaction } from 'bitcoinjs-lib';
 import { FrameReader } from '../../../../protocols/bitcoin/framing.ts';
 import {
   INVENTORY,
@@ -27,6 +28,8 @@ export interface P2pNodeOptions {
    * Bitcoin Core waits 2,000 ms. The default is none, since test chains mine their blocks within moments.
    */
   readonly requestDelayMs?: number;
+  /** The node ignores the transactions of peers for which this returns true. */
+  readonly refuses?: ((transaction: Transaction) => boolean) | undefined;
 }
 
 /** The way to one peer. */
@@ -41,12 +44,14 @@ export class P2pNode {
   readonly chain: EmbeddedChain;
   readonly filters: FilterIndex | undefined;
   readonly requestDelayMs: number;
+  readonly refuses: P2pNodeOptions['refuses'];
   readonly rejects = new Rejects();
 
-  constructor(chain: EmbeddedChain, { filters = trueFilters, requestDelayMs = 0 }: P2pNodeOptions = {}) {
+  constructor(chain: EmbeddedChain, { filters = trueFilters, requestDelayMs = 0, refuses }: P2pNodeOptions = {}) {
     this.chain = chain;
     this.filters = filters === false ? undefined : filters;
     this.requestDelayMs = requestDelayMs;
+    this.refuses = refuses;
   }
 
   accept(link: PeerLink): P2pSession {
@@ -174,8 +179,10 @@ export class P2pSession {
         return this.#relay.announced(message.items);
       case 'notfound':
         return this.#relay.notFound(message.items);
-      case 'tx':
-        return this.#relay.receive(decodeTransaction(message.bytes));
+      case 'tx': {
+        const decoded = decodeTransaction(message.bytes);
+        return this.#node.refuses?.(decoded.transaction) === true ? undefined : this.#relay.receive(decoded);
+      }
       default:
     }
   }
@@ -183,6 +190,7 @@ export class P2pSession {
   #serve(items: readonly InventoryItem[]): void {
     const missing: InventoryItem[] = [];
     for (const item of items) {
+      if (this.#state === 'ended') return;
       if (item.type === INVENTORY.block || item.type === INVENTORY.witnessBlock) this.#send(this.#blocks.block(item));
       else if (this.#wantsTransactions) {
         const bytes = this.#relay.find(item);

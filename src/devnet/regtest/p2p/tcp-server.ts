@@ -2,11 +2,20 @@ import { rmSync } from 'node:fs';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { encodeFrame } from '../../../../protocols/bitcoin/framing.ts';
+import { hostLimit } from '../../../adapters/tcp/host-limit.ts';
 import { BITCOIN_NETWORKS } from '../../../bitcoin/light/networks.ts';
 import { listen, replaceFile } from '../server.ts';
 import type { P2pNode } from './p2p-node.ts';
 
 const PORT_FILE = 'p2pport';
+
+/** These limits apply if other machines can connect. */
+const MAX_CONNECTIONS = 512;
+const MAX_CONNECTIONS_OF_A_HOST = 128;
+/** A light node asks for headers every minute. One that has slept longer than this connects again. */
+const IDLE_MS = 300_000;
+/** One small request can ask for gigabytes of blocks. Beyond this sum, the peer that has read the least is dropped. */
+export const MAX_UNSENT_BYTES = 128 * 1024 * 1024;
 
 export interface P2pServer {
   readonly port: number;
@@ -14,25 +23,41 @@ export interface P2pServer {
 }
 
 /**
- * Serves a node over TCP on 127.0.0.1. With port 0, the system chooses one. The folder's `p2pport` file has the port
- * while the server runs. Rejects with `ChainPortInUseError`.
+ * Serves a node over TCP on 127.0.0.1, or with `isShared` on all IPv4 addresses. With port 0, the system chooses one.
+ * The folder's `p2pport` file has the port while the server runs. Rejects with `ChainPortInUseError`.
  */
-export async function startP2pServer(node: P2pNode, port: number, folder: string): Promise<P2pServer> {
-  const sockets = new Set<Socket>();
+export async function startP2pServer(
+  node: P2pNode,
+  port: number,
+  folder: string,
+  isShared = false,
+): Promise<P2pServer> {
+  /** Each socket, with the function that ends its session at once. */
+  const sockets = new Map<Socket, () => void>();
+  const dropSlowest = (): void => {
+    const all = [...sockets.keys()];
+    if (all.reduce((sum, { writableLength }) => sum + writableLength, 0) <= MAX_UNSENT_BYTES) return;
+    sockets.get(all.reduce((a, b) => (b.writableLength > a.writableLength ? b : a)))?.();
+  };
   const server = createServer({ noDelay: true }, (socket) => {
-    const session = node.accept({
-      send: (message) => void socket.write(encodeFrame(BITCOIN_NETWORKS.regtest.magic, message)),
-      disconnect: () => void socket.destroy(),
-    });
-    sockets.add(socket);
-    socket.on('data', (chunk: Buffer) => session.receive(chunk));
-    socket.on('error', () => socket.destroy());
-    socket.on('close', () => {
+    const end = (): void => {
       sockets.delete(socket);
+      socket.destroy();
       session.end();
+    };
+    const session = node.accept({
+      send(message) {
+        if (!socket.write(encodeFrame(BITCOIN_NETWORKS.regtest.magic, message)) && isShared) dropSlowest();
+      },
+      disconnect: end,
     });
+    sockets.set(socket, end);
+    if (isShared) socket.setTimeout(IDLE_MS, end);
+    socket.on('data', (chunk: Buffer) => session.receive(chunk));
+    socket.on('error', end).on('close', end);
   });
-  await listen(server, port);
+  if (isShared) server.on('connection', hostLimit(MAX_CONNECTIONS_OF_A_HOST)).maxConnections = MAX_CONNECTIONS;
+  await listen(server, port, isShared ? '0.0.0.0' : undefined);
   const address = server.address() as AddressInfo;
   const portFile = join(folder, PORT_FILE);
   replaceFile(portFile, `${address.port}\n`);
@@ -42,7 +67,7 @@ export async function startP2pServer(node: P2pNode, port: number, folder: string
       new Promise((resolve) => {
         rmSync(portFile, { force: true });
         server.close(() => resolve());
-        for (const socket of sockets) socket.destroy();
+        for (const end of sockets.values()) end();
       }),
   };
 }

@@ -32,6 +32,8 @@ export interface ClusterMesh {
   readonly phase: 'preparing' | 'ready';
   readonly nodes: readonly ClusterNode[];
   readonly tower?: ClusterTower;
+  /** The link with which guests join a shared cluster. */
+  readonly invitation?: string;
   /** The cheat that is being played, or the last one. */
   readonly cheat?: ClusterCheat;
   /** The lesson that is being played, or the last one. */

@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { hostLimit } from '../../../../src/adapters/tcp/host-limit.ts';
 import { loadConfig } from '../../../../src/daemon/config/config.ts';
 import {
   ANSWER_MS,
-  hostLimit,
   MAX_CONNECTIONS,
   REQUEST_MS,
   startPublicServer,

@@ -2,8 +2,8 @@
 import { parseBip21 } from '@getalby/lightning-tools';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { AddressResolver } from '../../../../src/adapters/lightning-address/address-resolver.ts';
-import { terminalQr } from '../../../../src/cli/qr.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
+import { terminalQr } from '../../../../src/common/terminal-qr.ts';
 import { startMesh, type MeshWith } from '../../../../src/devnet/testing/testing.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 import { answerTo, startResolver } from '../../../harness/addresses/servers.ts';

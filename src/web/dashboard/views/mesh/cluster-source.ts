@@ -9,18 +9,23 @@ import { clusterMesh, nodeClient } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { Gate } from '../../lib/gate.ts';
 import { byChannelId, type MeshSource } from './mesh-source.ts';
-import { emptyMesh, meshOfCluster, withTold, type ToldChannel } from './model.ts';
+import { emptyMesh, meshOfCluster, withGuests, withTold, type ToldChannel } from './model.ts';
 
 type Summary = Output<'channels'>['channels'][number];
 
 const FLUSH_MS = 200;
+/** No event tells of gossip, so a shared cluster's graph is polled. */
+const GRAPH_MS = 2_000;
 
 export function ofCluster(): MeshSource {
   const channels = signal<ReadonlyMap<string, readonly Summary[]>>(new Map());
   const failure = signal<ApiFailure | undefined>(undefined);
-  const mesh = computed(() =>
-    clusterMesh.value === undefined ? emptyMesh : meshOfCluster(clusterMesh.value, channels.value),
-  );
+  const graph = signal<Output<'graph'> | undefined>(undefined);
+  const mesh = computed(() => {
+    if (clusterMesh.value === undefined) return emptyMesh;
+    const own = meshOfCluster(clusterMesh.value, channels.value);
+    return clusterMesh.value.invitation === undefined ? own : withGuests(own, graph.value);
+  });
 
   let answers = new Map<string, readonly Summary[]>();
   let told = new Map<string, ToldChannel>();
@@ -55,7 +60,22 @@ export function ofCluster(): MeshSource {
       .join(' '),
   );
   const askAll = (): void => ups.value.split(' ').forEach((name) => name !== '' && gate.ask(name));
+  const graphGate = new Gate(async (name, abort) => {
+    // The last graph stays while no node answers.
+    graph.value = await nodeClient(name)
+      .call('graph', {}, abort)
+      .catch(() => graph.peek());
+  });
+  const askGraph = (): void => {
+    const [name = ''] = ups.value.split(' ');
+    if (name !== '' && isShared.value) graphGate.ask(name);
+  };
+  const isShared = computed(() => clusterMesh.value?.invitation !== undefined);
+  const poll = setInterval(askGraph, GRAPH_MS);
   const ends = [
+    effect(askGraph),
+    () => clearInterval(poll),
+    () => graphGate.end(),
     onEvent((event, node) => {
       if (event.type !== 'channel' || node === undefined) return;
       told.set(`${node} ${event.channelId}`, { ...event, node });

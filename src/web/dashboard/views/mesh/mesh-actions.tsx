@@ -7,8 +7,10 @@ import { AddChannel, NodeChoice } from '../../actions/topology-actions.tsx';
 import { onEvent } from '../../api/events.ts';
 import { ApiFailure } from '../../api/failure.ts';
 import { go, route } from '../../api/location.ts';
-import { isCluster, nodeClient } from '../../api/server.ts';
+import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
 import { Field, FormAction } from '../../ui/action.tsx';
+import { Scannable } from '../../ui/code.tsx';
+import { DialogButton, Result } from '../../ui/dialog.tsx';
 import { toast } from '../../ui/toasts.tsx';
 import { placeOf } from './chosen-payment.ts';
 
@@ -20,7 +22,23 @@ export function MeshActions() {
       {isCluster.value ? <Pay /> : <Send client={nodeClient()} />}
       {isCluster.value ? <AddChannel /> : <OpenChannel client={nodeClient()} button="Open …" />}
       <CloseAnyChannel />
+      <Invite />
     </div>
+  );
+}
+
+function Invite() {
+  const link = clusterMesh.value?.invitation;
+  if (link === undefined) return null;
+  return (
+    <DialogButton title="Invite guests" button="Invite …">
+      <Result>
+        <p>
+          On another machine, run <code>runnel join</code> with this link. Anybody who has it can get play money.
+        </p>
+        <Scannable text={link} what="invitation" />
+      </Result>
+    </DialogButton>
   );
 }
 

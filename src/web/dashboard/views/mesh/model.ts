@@ -22,8 +22,10 @@ export interface MeshNode {
   readonly implementation?: Implementation | undefined;
   /** True for the node that serves the page. */
   readonly isOwn: boolean;
-  /** The node has a channel with a node of the cluster, but the cluster does not run it and cannot call its API. */
+  /** The node is in a cluster's mesh, but the cluster does not run it and cannot call its API. */
   readonly isExternal?: true;
+  /** An external node of a shared cluster. */
+  readonly isGuest?: true;
   /** The sum of the node's balances in the drawn channels. A single node knows only its own. */
   readonly balanceMsat?: Msat;
   /** Only a cluster's tower has this. It has no node id, so its `id` is its name. */
@@ -68,7 +70,7 @@ export const emptyMesh: Mesh = { nodes: new Map(), channels: new Map() };
 
 export function titleOf(node: MeshNode): string {
   if (node.watches !== undefined) return `${node.name} (tower)`;
-  return node.isExternal ? `${node.name} (external)` : labelOf(node);
+  return node.isExternal ? `${node.name} (${node.isGuest ? 'guest' : 'external'})` : labelOf(node);
 }
 
 /** Returns the nodes without a tower that is drawn among them. */
@@ -115,17 +117,9 @@ export function meshOfNode(known: {
   add(info.nodeId, info.alias, 'up', true);
 
   const drawn = new Map<string, MeshChannel>();
-  for (const { shortChannelId, node1, node2, capacitySat, policy1, policy2 } of graph.channels) {
-    for (const id of [node1, node2]) if (!nodes.has(id)) add(id, undefined);
-    drawn.set(shortChannelId, {
-      key: shortChannelId,
-      a: node1,
-      b: node2,
-      capacityMsat: satToMsat(capacitySat),
-      policies: [policy1, policy2],
-      look: 'open',
-      state: 'announced',
-    });
+  for (const channel of graph.channels.map(announcedChannel)) {
+    for (const id of [channel.a, channel.b]) if (!nodes.has(id)) add(id, undefined);
+    drawn.set(channel.key, channel);
   }
   for (const channel of channels) {
     const own = channelOf(channel, info.nodeId);
@@ -155,14 +149,7 @@ export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string
       const channel = channelOf(summary, id);
       const { nodeId, alias, state } = summary;
       // A node that was removed from the cluster leaves closing channels behind, and must not return as external.
-      if (!nodes.has(nodeId) && state !== 'closing')
-        nodes.set(nodeId, {
-          id: nodeId,
-          name: nameOr(alias, nodeId),
-          state: 'unknown',
-          isOwn: false,
-          isExternal: true,
-        });
+      if (!nodes.has(nodeId) && state !== 'closing') nodes.set(nodeId, externalNode(nodeId, alias));
       const isKnown = nodes.has(channel.a) && nodes.has(channel.b);
       if (!isKnown || (drawn.has(channel.key) && nodes.get(id)?.state !== 'up')) continue;
       const isDown = [channel.a, channel.b].some(
@@ -175,6 +162,34 @@ export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string
     }
   }
   return withBalances({ nodes, channels: drawn }, ({ name, isExternal }) => isExternal ?? channels.has(name));
+}
+
+/** Adds the guests of a shared cluster, by the names in a node's graph, and their channels with each other. */
+export function withGuests(mesh: Mesh, graph: Output<'graph'> | undefined): Mesh {
+  const [nodes, channels] = [new Map(mesh.nodes), new Map(mesh.channels)];
+  const aliases = new Map(graph?.nodes.map(({ nodeId, alias }) => [nodeId, alias]));
+  const isGuest = (id: string): boolean => mesh.nodes.get(id)?.isExternal ?? !mesh.nodes.has(id);
+  for (const channel of (graph?.channels ?? []).map(announcedChannel)) {
+    if (!isGuest(channel.a) || !isGuest(channel.b)) continue;
+    channels.set(channel.key, channel);
+    for (const id of [channel.a, channel.b]) nodes.set(id, nodes.get(id) ?? externalNode(id, undefined));
+  }
+  // The cluster does not know the balances of channels between guests, so it cannot sum a guest's.
+  for (const { id, name, balanceMsat: _, ...node } of [...nodes.values()].filter(({ isExternal }) => isExternal)) {
+    const alias = aliases.get(id);
+    nodes.set(id, { ...node, id, name: alias === undefined ? name : nameOr(alias, id), isGuest: true });
+  }
+  return { nodes, channels };
+}
+
+function externalNode(id: string, alias: string | undefined): MeshNode {
+  return { id, name: nameOr(alias, id), state: 'unknown', isOwn: false, isExternal: true };
+}
+
+function announcedChannel(channel: Output<'graph'>['channels'][number]): MeshChannel {
+  const { shortChannelId: key, node1: a, node2: b, capacitySat, policy1, policy2 } = channel;
+  const capacityMsat = satToMsat(capacitySat);
+  return { key, a, b, capacityMsat, policies: [policy1, policy2], look: 'open', state: 'announced' };
 }
 
 function withBalances({ nodes, channels }: Mesh, isKnown: (node: MeshNode) => boolean): Mesh {

@@ -1,0 +1,61 @@
+/** Tries the addresses of an invitation, and says whether an address or a port is at fault. */
+import type { Dialer, Target } from '../../adapters/tcp/dialer.ts';
+import { messageOf } from '../../lightning/network/errors.ts';
+import { exitStatus, NotDoneError } from '../exit.ts';
+
+const DIAL_MS = 5_000;
+
+/** `refused` shows that a machine has the address. `silent` may also be a firewall. */
+export type Reach = 'open' | 'refused' | 'silent' | 'unknown name';
+
+export async function reachOf(dialer: Dialer, target: Target): Promise<Reach> {
+  try {
+    (await dialer.dial(target, { signal: AbortSignal.timeout(dialer.timeFor(target.host, DIAL_MS)) })).destroy();
+    return 'open';
+  } catch (error) {
+    const text = messageOf(error);
+    if (/ENOTFOUND|EAI_AGAIN/.test(text)) return 'unknown name';
+    return /ECONNREFUSED|nothing listens/.test(text) ? 'refused' : 'silent';
+  }
+}
+
+/** Returns where a multiaddr is dialled first: at the node, or at its relay. */
+export function targetOf(multiaddr: string): Target {
+  const [, kind, host = '', , port] = multiaddr.split('/');
+  const [onion, onionPort] = host.split(':');
+  return kind === 'onion3' ? { host: `${onion}.onion`, port: Number(onionPort) } : { host, port: Number(port) };
+}
+
+/** Explains why a port is not open. `others` are the results for other ports of the same host. */
+export function unreachable(
+  what: string,
+  { host, port }: Target,
+  reach: Reach,
+  others: readonly Reach[],
+): NotDoneError {
+  const error = (fault: 'address' | 'port', message: string, hint: string): NotDoneError =>
+    new NotDoneError(exitStatus.unreachable, `wrong_${fault}`, `the ${fault} is at fault: ${message}`, hint);
+  if (reach === 'unknown name')
+    return error(
+      'address',
+      `the name ${host} has no IP address`,
+      'check your network, or ask for a link with an IP address',
+    );
+  if (reach === 'refused')
+    return error(
+      'port',
+      `${host} answers, but ${what} does not listen on port ${port}`,
+      'it has probably stopped: ask for a new link',
+    );
+  if (others.some((other) => other === 'open' || other === 'refused'))
+    return error(
+      'port',
+      `${host} answers, but not on port ${port} of ${what}`,
+      `a firewall must let TCP port ${port} through`,
+    );
+  return error(
+    'address',
+    `${host} does not answer`,
+    'check that the other machine is on, that you are in the same network, and that its firewall lets connections in',
+  );
+}

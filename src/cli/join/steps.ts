@@ -1,0 +1,55 @@
+/** Shows the progress of `runnel join` on standard error: a line for each step that is done, and what it waits for. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { harmless } from '../../common/text.ts';
+import { exitStatus, NotDoneError } from '../exit.ts';
+import { createProgress, type Progress } from '../follow.ts';
+import type { Surroundings } from '../main.ts';
+
+const FIRST_POLL_MS = 50;
+const LAST_POLL_MS = 500;
+/** A step may take any time while it advances, as a first sync of headers does. */
+const STALL_MS = 180_000;
+
+export class Steps {
+  readonly #err: Surroundings['err'];
+  readonly #progress: Progress;
+  readonly #startedMs = performance.now();
+
+  /** Beside JSON, standard error has only errors. */
+  constructor({ err, terminal }: Surroundings, isJson: boolean) {
+    this.#err = isJson ? () => {} : err;
+    this.#progress = createProgress(isJson ? undefined : terminal);
+  }
+
+  done(text: string): void {
+    const seconds = ((performance.now() - this.#startedMs) / 1_000).toFixed(1);
+    this.#err(`${seconds.padStart(6)} s  ${harmless(text)}\n`);
+  }
+
+  /**
+   * Calls `probe` until it returns undefined, and shows what it returns until then. Resolves with the last such text if
+   * that stays the same for `stallMs`.
+   */
+  async attempt(probe: () => Promise<string | undefined>, stallMs: number): Promise<string | undefined> {
+    let [shown, sinceMs] = ['', performance.now()];
+    try {
+      for (let pauseMs = FIRST_POLL_MS; ; pauseMs = Math.min(1.1 * pauseMs, LAST_POLL_MS)) {
+        const missing = await probe();
+        if (missing !== undefined && missing !== shown) [shown, sinceMs] = [missing, performance.now()];
+        if (missing === undefined || performance.now() - sinceMs > stallMs) return missing;
+        this.#progress.show(`          ${missing} …`);
+        await sleep(pauseMs);
+      }
+    } finally {
+      this.#progress.clear();
+    }
+  }
+
+  /** Like `attempt`, but throws `NotDoneError` if the step stalls. */
+  async until(probe: () => Promise<string | undefined>): Promise<void> {
+    const missing = await this.attempt(probe, STALL_MS);
+    if (missing === undefined) return;
+    const hint = '`runnel doctor` checks the node, and `runnel join` continues';
+    throw new NotDoneError(exitStatus.failed, 'join_stalled', `no progress for three minutes: ${missing}`, hint);
+  }
+}
