@@ -36,7 +36,7 @@ const PLACEHOLDER = /<[a-z][^<>]+>/g;
 /** The figures that differ from run to run: ids, heights, and amounts after fees. Round amounts must be as shown. */
 const VARYING = /\b(?:[0-9a-f]{16,}|[0-9]+x[0-9]+x[0-9]+|(?![0-9]*00\b)[0-9]{3,}(?<!\.[0-9]{3}))\b/;
 
-function patternOf(line: string): RegExp {
+export function patternOf(line: string): RegExp {
   const parts = ungrouped(line)
     .trim()
     .split(new RegExp(`(<[^<>]+>| ?… ?| +|${VARYING.source})`));

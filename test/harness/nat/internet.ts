@@ -68,7 +68,21 @@ export class Host {
   /** Lays a cable from this host's interface `name` to the interface `wan` of another host. */
   wire(name: string, to: Host, gateway: string): void {
     this.run(`ip link add ${name} type veth peer name wan netns ${to.#door.pid}`, `ip link set ${name} up`);
-    to.run(`ip address add ${to.address}/24 dev wan`, 'ip link set wan up', `ip route add default via ${gateway}`);
+    to.connect(to.address, gateway);
+  }
+
+  /** Like `wire`, with a cable that delays each packet. Many kernels lack netem, so a program carries the packets. */
+  async wireSlowly(name: string, to: Host, gateway: string, delayMs: number): Promise<void> {
+    const cable = this.spawn('python3', join(import.meta.dirname, 'slow-cable.py'), name, 'wan', String(delayMs));
+    await once(cable.stdout!, 'data');
+    this.run(`ip link set wan netns ${to.#door.pid}`, `ip link set ${name} up`);
+    to.connect(to.address, gateway);
+  }
+
+  /** Gives the interface `wan` this address in place of any other. */
+  connect(address: string, gateway: string): void {
+    this.run('ip address flush dev wan', `ip address add ${address}/24 dev wan`, 'ip link set wan up');
+    this.run(`ip route replace default via ${gateway}`);
   }
 
   /** Returns a port of the test's own loopback that leads to a port of this host's loopback, by default the same one. */
@@ -114,19 +128,22 @@ export class Internet {
     this.#core = core;
   }
 
-  static async create(): Promise<Internet> {
-    const core = await Host.create(`${PUBLIC}.1`);
+  /** `network` has the first three numbers of its addresses. With private ones, it is the network of one building. */
+  static async create(network = PUBLIC): Promise<Internet> {
+    const core = await Host.create(`${network}.1`);
     core.run('ip link add hub type bridge', `ip address add ${core.address}/24 dev hub`, 'ip link set hub up');
     // A new namespace may inherit the machine's setting, and would then answer that an address cannot be reached.
     core.run('echo 0 > /proc/sys/net/ipv4/ip_forward');
     return new Internet(core);
   }
 
-  /** Adds a host with a public address. */
-  async server(): Promise<Host> {
+  /** Adds a host that all others can reach, after `delayMs` in each direction. */
+  async server(delayMs = 0): Promise<Host> {
     const number = ++this.#hosts;
-    const host = await Host.create(`${PUBLIC}.${number}`, this.#core);
-    this.#core.wire(`port${number}`, host, this.#core.address);
+    const gateway = this.#core.address;
+    const host = await Host.create(gateway.replace(/1$/, String(number)), this.#core);
+    if (delayMs === 0) this.#core.wire(`port${number}`, host, gateway);
+    else await this.#core.wireSlowly(`port${number}`, host, gateway, delayMs);
     this.#core.run(`ip link set port${number} master hub`);
     return host;
   }
