@@ -13,7 +13,6 @@ import { addEntryPoints } from '../../daemon/entry-points.ts';
 import { fileOfNode } from '../../daemon/make-node.ts';
 import { dialerOf } from '../../daemon/tor.ts';
 import { numberedName } from '../../devnet/cluster/sharing/contract.ts';
-import { isUsable } from '../../devnet/topology/site.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { initNode } from '../init/init.ts';
@@ -37,12 +36,16 @@ export async function runJoin(call: LocalRun): Promise<void> {
   const steps = new Steps(surroundings, call.json);
   const planned = configFor(call, invitation);
   await assertMayJoin(call, planned, invitation, steps);
+  const isNew = fileOfNode(dataDir) === undefined;
+  // A node that may have channels must run, even if nobody answers at the link's addresses.
+  if (!isNew) await answeringNode(planned, surroundings, steps);
+
   const dialer = dialerOf(planned);
   const faucet = invitation.cluster && new FaucetClient(invitation.cluster, dialer);
-  const isNew = fileOfNode(dataDir) === undefined;
   const name = faucet && isUnused(dataDir) ? wantedAlias(call, planned) : undefined;
   const welcome = await faucet?.welcome({ name });
-  const entryPoints = await reachable(dialer, [...(welcome?.entryPoints ?? []), ...invitation.entryPoints], isNew);
+  const offered = [...(welcome?.entryPoints ?? []), ...invitation.entryPoints];
+  const entryPoints = await reachable(dialer, offered, isNew || faucet === undefined);
   steps.done(`reached ${counted(entryPoints.length, 'entry point')} on ${invitation.network}`);
 
   if (invitation.cluster !== undefined && name !== undefined) {
@@ -60,11 +63,12 @@ export async function runJoin(call: LocalRun): Promise<void> {
   });
   steps.done('the node is running, and has read the chain');
   const ids = entryPoints.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== info.nodeId);
-  const channels = faucet === undefined ? [] : await lastingChannels(client);
-  if (channels.length === 0) await connected(client, ids, steps);
-  if (faucet === undefined) return report(call, client, undefined);
-  if (!channels.some(isUsable)) await getPlayMoney(client, faucet, steps);
-  if (channels.length === 0) await openFirstChannel(client, await connected(client, ids, steps));
+  if (faucet === undefined) {
+    await connected(client, ids, steps);
+    return report(call, client, undefined);
+  }
+  await getPlayMoney(client, faucet, steps);
+  if ((await lastingChannels(client)).length === 0) await openFirstChannel(client, await connected(client, ids, steps));
   await report(call, client, await usableChannel(client, info.nodeId, steps));
 }
 
@@ -103,7 +107,7 @@ async function assertMayJoin(call: LocalRun, config: Config, invitation: Invitat
   assertSameChain(config, invitation);
 }
 
-/** Returns the first few entry points whose ports are open. Throws `NotDoneError` if there are none for a new node. */
+/** Returns the first few entry points whose ports are open. With `isNeeded`, throws `NotDoneError` if there are none. */
 async function reachable(dialer: Dialer, offered: readonly EntryPoint[], isNeeded: boolean): Promise<EntryPoint[]> {
   const tried = [...new Map(offered.map((each) => [`${each.nodeId}@${each.address}`, each])).values()].map((each) => {
     const target = targetOf(each.address);
@@ -114,18 +118,20 @@ async function reachable(dialer: Dialer, offered: readonly EntryPoint[], isNeede
     if (open.length < MAX_ENTRY_POINTS && (await reach) === 'open') open.push(entryPoint);
   const [first] = tried;
   if (open.length > 0 || !isNeeded) return open;
-  if (first === undefined)
-    throw new NotDoneError(
-      exitStatus.unreachable,
-      'no_entry_point',
-      'no node of the mesh is running',
-      "ask the cluster's host to start one",
-    );
+  if (first === undefined) throw noEntryPoint();
   const others = await Promise.all(
     tried.filter(({ target }) => target.host === first.target.host).map(({ reach }) => reach),
   );
   throw unreachable('the node', first.target, await first.reach, others);
 }
+
+const noEntryPoint = (): NotDoneError =>
+  new NotDoneError(
+    exitStatus.unreachable,
+    'no_entry_point',
+    'no other node of the mesh is running',
+    'ask whoever sent the link to start one',
+  );
 
 async function makeByInit(call: LocalRun, { network }: Invitation): Promise<void> {
   const options = isConfigured(call.dataDir) ? call.options : { ...call.options, network };
@@ -136,11 +142,12 @@ async function makeByInit(call: LocalRun, { network }: Invitation): Promise<void
 
 /** Resolves with those of the entry points that are connected, in their order, once there is one. */
 async function connected(client: Client, ids: readonly NodeId[], steps: Steps): Promise<NodeId[]> {
+  if (ids.length === 0) throw noEntryPoint();
   let found: NodeId[] = [];
   await steps.attempt(async () => {
     const { peers } = await client.peers();
     found = ids.filter((id) => peers.some((peer) => peer.nodeId === id && peer.connected));
-    return found.length > 0 || ids.length === 0 ? undefined : 'connecting to the entry points';
+    return found.length > 0 ? undefined : 'connecting to the entry points';
   }, CONNECT_MS);
   if (found.length > 0) return found;
   const message = 'the address is at fault: another node or program answers at each entry point';

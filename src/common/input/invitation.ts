@@ -52,7 +52,9 @@ const ALPHABET = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
 const HEADER_WORDS = 4;
 const CHECKSUM_WORDS = 6;
 const NODE_ID_BYTES = 33;
-const LINK = new RegExp(`(?:${SCHEME}(?://)?|^[^a-z0-9]*)${PREFIX}1([${ALPHABET}]*)`);
+const LINK = new RegExp(`(?:${SCHEME}(?://)?|^[^a-z0-9]*)${PREFIX}1([a-z0-9]*)`);
+/** A multiaddr begins with a host and its port. */
+const DIALLED = /^\/(?:(?:ip[46]|dns[46]?)\/[^/]+\/tcp\/|onion3\/\w+:)[1-9]\d{0,4}(?:\/|$)/;
 /** Line breaks, and what mail programs, chats and shells put at them. No link contains any of these. */
 const WRAPPING = /%0[ad]|%20|=20|[\s>=|\\\u2010-]/g;
 
@@ -83,10 +85,8 @@ export function readInvitation(pasted: string): Invitation {
   if (pasted.length > MAX_TEXT_LENGTH) throw invalid(`expected a link, got ${pasted.length} characters`);
   const text = withoutInvisible(pasted.normalize('NFKC')).toLowerCase().replaceAll('%3a', ':').replace(WRAPPING, '');
   const found = LINK.exec(text)?.[1];
-  if (found === undefined) {
-    if (text.length > SCHEME.length && `${SCHEME}${PREFIX}`.startsWith(text)) throw cut();
-    throw invalid(`expected a link that begins with ${SCHEME}${PREFIX}1: if yours does not, its beginning is cut off`);
-  }
+  if (found === undefined)
+    throw invalid(`expected a link that begins with ${SCHEME}${PREFIX}1: if yours does not, it is cut off`);
   const header = Array.from(found.slice(0, HEADER_WORDS), (character) => ALPHABET.indexOf(character));
   const length = HEADER_WORDS + header.slice(1).reduce((sum, word) => 32 * sum + word, 0) + CHECKSUM_WORDS;
   if (found.length < length) throw cut(header.length === HEADER_WORDS ? length - found.length : undefined);
@@ -127,7 +127,8 @@ export const isEntryPoint = ({ nodeId, address }: EntryPoint): boolean =>
   /^0[23][0-9a-f]{64}$/.test(nodeId) &&
   address.length <= MAX_ADDRESS_LENGTH &&
   /^[\w/.:-]+$/.test(address) &&
-  isMultiaddr(address);
+  isMultiaddr(address) &&
+  DIALLED.test(address);
 
 export const isClusterHost = (host: string): boolean => ['ipv4', 'dns'].includes(fromHostPort(`${host}:1`)?.type ?? '');
 

@@ -9,9 +9,8 @@ import { encodeFrame, FrameReader } from '../../../protocols/bitcoin/framing.ts'
 import type { BitcoinMessage } from '../../../protocols/bitcoin/messages.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Block, BlockRef } from '../../../src/bitcoin/chain/chain.ts';
-import { LightChain } from '../../../src/bitcoin/light/light-chain.ts';
+import { LightChain, type LightChainOptions } from '../../../src/bitcoin/light/light-chain.ts';
 import { BITCOIN_NETWORKS } from '../../../src/bitcoin/light/networks.ts';
-import type { PeerPoolOptions } from '../../../src/bitcoin/light/peer-pool.ts';
 import type { Clock } from '../../../src/common/runtime/clock.ts';
 import { EmbeddedChain, type ChainRecord } from '../../../src/devnet/regtest/embedded-chain.ts';
 import { paidScripts, spentScripts } from '../../../src/devnet/regtest/p2p/filter-index.ts';
@@ -147,7 +146,7 @@ export class LightWorld {
   }
 
   /** Starts the light chain, and follows it from below the watched script's first block once it is ready. */
-  start(options: Partial<PeerPoolOptions> = {}): void {
+  start(options: Partial<LightChainOptions> = {}): void {
     const random = new Seeded('light');
     const light = (this.#light = new LightChain({
       network: BITCOIN_NETWORKS.regtest,

@@ -3,14 +3,15 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Block, type Transaction } from 'bitcoinjs-lib';
+import { Block, Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { encodeFrame, FrameReader } from '../../../../protocols/bitcoin/framing.ts';
 import { INVENTORY, type BitcoinMessage } from '../../../../protocols/bitcoin/messages.ts';
 import { BITCOIN_NETWORKS } from '../../../../src/bitcoin/light/networks.ts';
+import { faucetOutput, faucetScript, spendsFaucet } from '../../../../src/devnet/cluster/chain/faucet.ts';
 import { describeTransaction } from '../../../../src/devnet/regtest/consensus/transaction.ts';
 import { P2pNode, type P2pNodeOptions } from '../../../../src/devnet/regtest/p2p/p2p-node.ts';
-import { startP2pServer } from '../../../../src/devnet/regtest/p2p/tcp-server.ts';
+import { MAX_UNSENT_BYTES, startP2pServer } from '../../../../src/devnet/regtest/p2p/tcp-server.ts';
 import { output, spend, TestChain } from '../../../harness/chain/fixtures.ts';
 import { getheaders, messagesIn, VERSION } from '../../../harness/chain/p2p-messages.ts';
 
@@ -144,6 +145,37 @@ describe("the embedded chain as a node of Bitcoin's P2P network", () => {
     dial(chain).say(tx(child));
     dial(chain).say(tx(parent));
     expect(chain.mempool).toEqual([]);
+  });
+
+  it("lets no peer of a shared chain spend the faucet's UTXOs", () => {
+    const chain = TestChain.funded(2);
+    const source = spend([chain.fund()], { outputs: [{ script: faucetOutput, value: 50_000n }] });
+    const theft = new Transaction();
+    theft.addInput(source.getHash(), 0);
+    theft.addOutput(chain.miner.script, 49_000n);
+    theft.setWitness(0, [faucetScript]);
+    dial(chain, { refuses: spendsFaucet }).say(tx(source), tx(theft));
+    expect(chain.mempool).toEqual([source.getId()]);
+    dial(chain).say(tx(theft));
+    expect(chain.mempool).toContain(theft.getId());
+  });
+
+  it('drops the peer of a shared chain that asks for more than it reads', { tags: 'long' }, async () => {
+    const chain = TestChain.funded(1);
+    const outputs = Array.from({ length: 2_500 }, () => ({ script: chain.miner.script, value: 1_000n }));
+    chain.send(spend([chain.fund()], { outputs, feeSat: 200_000n }));
+    const [hash = ''] = chain.mine(1);
+    const folder = mkdtempSync(join(tmpdir(), 'runnel-p2p-'));
+    const server = await startP2pServer(new P2pNode(chain.chain), 0, folder, true);
+    onTestFinished(() => server.close().then(() => rmSync(folder, { recursive: true })));
+    const length = Math.ceil((2 * MAX_UNSENT_BYTES) / (chain.blockHex(chain.height).length / 2));
+    const items = Array.from({ length }, () => ({ type: INVENTORY.witnessBlock, hash }));
+    const socket = connect(server.port, '127.0.0.1').on('error', () => {});
+    for (const message of [VERSION, { command: 'verack' }, { command: 'getdata', items }] as const)
+      socket.write(encodeFrame(magic, message));
+    socket.on('data', () => socket.bytesRead > MAX_UNSENT_BYTES && socket.destroy());
+    await new Promise((resolve) => socket.on('close', resolve));
+    expect(socket.bytesRead).toBeLessThan(MAX_UNSENT_BYTES);
   });
 
   it('answers over TCP', async () => {

@@ -7,7 +7,13 @@ import type { ClusterMesh, EventOf, Output } from '../../../../src/web/dashboard
 import { Gate } from '../../../../src/web/dashboard/lib/gate.ts';
 import { hitAt } from '../../../../src/web/dashboard/views/mesh/hit.ts';
 import { Layout } from '../../../../src/web/dashboard/views/mesh/layout.ts';
-import { meshOfCluster, meshOfNode, withTold } from '../../../../src/web/dashboard/views/mesh/model.ts';
+import {
+  meshOfCluster,
+  meshOfNode,
+  titleOf,
+  withGuests,
+  withTold,
+} from '../../../../src/web/dashboard/views/mesh/model.ts';
 import { Particles } from '../../../../src/web/dashboard/views/mesh/particles.ts';
 import { PulseFilter } from '../../../../src/web/dashboard/views/mesh/pulse-filter.ts';
 
@@ -92,6 +98,20 @@ describe('the mesh of a cluster', () => {
     expect(nodes.get(id(9))).toMatchObject({ name: 'node 9', isExternal: true, balanceMsat: 980n });
     expect(channels.get('7x1x0')?.look).toBe('open');
     expect(meshWith('closing').nodes.has(id(9))).toBe(false);
+  });
+
+  it('names the guests of a shared cluster by the graph, and draws their channels with each other', () => {
+    const own = meshOfCluster(cluster(), new Map([['n1', [channel(7, 8, { alias: undefined })]]]));
+    const graph = {
+      nodes: [8, 9].map((index) => ({ nodeId: id(index), alias: `g${index}`, addresses: [] })),
+      channels: [
+        { shortChannelId: '7x1x0', node1: id(1), node2: id(8) },
+        { shortChannelId: '8x1x0', node1: id(8), node2: id(9) },
+      ],
+    };
+    const { nodes, channels } = withGuests(own, graph as never);
+    expect([...nodes.values()].map(titleOf)).toEqual(['n1', 'n2', 'n3', 'g8 (guest)', 'g9 (guest)']);
+    expect([...channels.values()].map(({ state }) => state)).toEqual(['normal', 'announced']);
   });
 
   it('shows cut links and nodes that are down, whatever was told last', () => {

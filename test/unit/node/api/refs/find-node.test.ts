@@ -84,6 +84,10 @@ describe('a node that is to get money', () => {
     expect(findPayee(withChannel(true), 'bob')).toBe(bob);
   });
 
+  it('is known by its alias in a shared cluster', () => {
+    expect(findPayee({ ...network, options: { trustsAliases: true } }, 'bob')).toBe(bob);
+  });
+
   it('cannot become known by a connection to its alias', () => {
     expect(() => findPeer(network, 'bob')).toThrow(expect.objectContaining({ code: 'node_id_needed' }));
     expect(findPeer({ ...network, peers: { list: () => [peer(bob)] } }, 'bob')).toBe(bob);
