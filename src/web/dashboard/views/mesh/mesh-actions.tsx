@@ -33,9 +33,8 @@ function Invite() {
   return (
     <DialogButton title="Invite guests" button="Invite …">
       <Result>
-        <p>
-          On another machine, run <code>runnel join</code> with this link. Anybody who has it can get play money.
-        </p>
+        <p>Anybody who has this link can join, and gets play money. On another machine, run:</p>
+        <p class="mono wrap">runnel join {link}</p>
         <Scannable text={link} what="invitation" />
       </Result>
     </DialogButton>
