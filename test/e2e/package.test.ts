@@ -264,6 +264,13 @@ describe('the package', () => {
 const noNamespace = obstacle();
 
 describe.skipIf(noNamespace)(`the first day on a stand-in for mainnet${noNamespace ? ` (${noNamespace})` : ''}`, () => {
+  it("joins by another node's invitation", { tags: 'extra' }, async () => {
+    const program = packageIn(await projectFromFile());
+    const plan = { program, numChannels: 50, numHeaders: 2_500, hasFullBlocks: false, hasLdk: false, onlyJoins: true };
+    const { joined } = await rehearse(repo, plan, () => {}, process.execPath);
+    expect(joined).toEqual({ output: expect.stringContaining('Nothing was spent.'), isConnected: true });
+  });
+
   it('finds its peers, pays and is paid, and pays after a night and after two weeks', { tags: 'extra' }, async () => {
     const program = packageIn(await projectFromFile());
     const plan = { program, numChannels: 500, numHeaders: 2_500, hasFullBlocks: false, hasLdk: true };

@@ -16,6 +16,8 @@ export interface Plan {
    * parts can run at once: only the first sync, or the two weeks after a first sync without a limit on the rate.
    */
   readonly baseline?: 'firstSync' | 'twoWeeks';
+  /** In place of the story, the laptop only joins by another node's invitation. */
+  readonly onlyJoins?: boolean;
 }
 
 /** The process inside the namespace gets this as its argument. */
@@ -54,6 +56,8 @@ export interface Report {
   payments: Partial<Record<'first' | 'incoming' | 'afterNight' | 'afterTwoWeeks', Paid>>;
   /** From the start of the process until the payment has succeeded, and until it had the chain. */
   twoWeeks?: { readonly paidMs: number; readonly chainMs: number };
+  /** What `runnel join` has printed, and whether the laptop is connected to the node that invited it. */
+  joined?: { readonly output: string; readonly isConnected: boolean };
   /** The state at the end of the story. */
   end?: {
     readonly channels: string[];

@@ -1,4 +1,5 @@
 /** Plays a laptop's first day on the stand-in for mainnet, its first night, and its return after two weeks. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
@@ -31,6 +32,7 @@ export class Story {
   async play(): Promise<Report> {
     const { baseline } = this.#setting;
     const world = this.#world;
+    if (this.#setting.onlyJoins === true) return { ...this.#report, joined: await this.#join() };
     setInterval(
       () => this.#say(`the peers have sent ${(this.#gossipBytes() / 1e6).toFixed(1)} MB of gossip`),
       PROGRESS_MS,
@@ -43,6 +45,25 @@ export class Story {
     if (baseline === undefined) await this.#night();
     await this.#twoWeeks();
     return this.#report;
+  }
+
+  async #join(): Promise<Report['joined']> {
+    const { laptop, chain, internet, routers } = this.#world;
+    const [{ daemon: hub, nodeId }] = routers;
+    await hub.stop();
+    const listen = ['--listen', `/ip4/${internet.newHost()}/tcp/19736`, '--lightning-listen', '127.0.0.1:0'];
+    await hub.start(chain.tip.height, '--network', 'main', '--api-port', '0', ...listen);
+    const [words, passphrase] = [join(this.#setting.folder, 'words'), join(this.#setting.folder, 'passphrase')];
+    writeFileSync(passphrase, 'correct horse\n');
+    try {
+      const link = await hub.runnel('invite');
+      const output = await laptop.runnel('join', link, '--passphrase-file', passphrase, '--words-out', words);
+      const { peers } = await laptop.api.peers();
+      return { output, isConnected: peers.some((peer) => peer.nodeId === nodeId && peer.connected) };
+    } finally {
+      // `join` has started the daemon, so it does not end with this process.
+      await laptop.runnel('stop').catch(() => {});
+    }
   }
 
   async #firstStart(): Promise<void> {
