@@ -4,11 +4,13 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fromString } from 'uint8arrays/from-string';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { peerIdFromNodeId } from '../../protocols/ids.ts';
 import { createLibp2pNetwork } from '../../src/adapters/libp2p/libp2p-network.ts';
 import type { Libp2pNetworkOptions } from '../../src/adapters/libp2p/libp2p-network.ts';
+import { LOOKUPS_OF_ALL } from '../../src/adapters/libp2p/lookup-rate.ts';
 import { joinNetworks } from '../../src/adapters/tcp/joined-network.ts';
+import { RateLimiter } from '../../src/common/runtime/rate-limiter.ts';
 import type { Network } from '../../src/lightning/network/network.ts';
 import { networkCompliance } from '../compliance/network.ts';
 import {
@@ -184,6 +186,19 @@ describe('a network over BOLT 8', () => {
 });
 
 describe('finding peers', () => {
+  it('says whether it can dial a node id, and limits the lookups that find nothing', async () => {
+    const [hub] = (await nodes(1)) as [TestNode];
+    const bootstrap = [{ nodeId: hub.id, address: hub.address }];
+    const [alice, bob] = (await nodes(2, () => ({ bootstrap }))) as [TestNode, TestNode];
+    await expect.poll(() => alice.network.canDial(bob.id)).toBe(true);
+    expect(alice.events).not.toContainEqual(expect.stringContaining(`+${bob.id}`));
+    const take = vi.spyOn(RateLimiter.prototype, 'take');
+    onTestFinished(() => take.mockRestore());
+    for (let count = 0; count < 2 * LOOKUPS_OF_ALL.burst; count++)
+      expect(await alice.network.canDial(new TestNode().id)).toBe(false);
+    expect(take.mock.results.filter((_, call) => take.mock.calls[call]?.[0] === '').at(-1)?.value).toBe(false);
+  });
+
   it('connects by node id alone where the DHT knows the address, and says when it does not', async () => {
     const [hub] = (await nodes(1)) as [TestNode];
     const bootstrap = [{ nodeId: hub.id, address: hub.address }];

@@ -132,6 +132,17 @@ export class LightningNetwork implements Network {
     throw failure ?? new NetworkError('peer_unknown_address', `no address of ${nodeId} is known`, { nodeId });
   }
 
+  async canDial(nodeId: NodeId): Promise<boolean> {
+    const { findAddresses, dialer } = this.#options;
+    try {
+      for await (const candidate of findAddresses(nodeId))
+        if (fromHostPort(candidate)?.type !== 'tor_v3' || dialer?.hasTor === true) return true;
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+    }
+    return false;
+  }
+
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {
     await this.#running?.links.close(nodeId, reason);
   }

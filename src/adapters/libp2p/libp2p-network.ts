@@ -1,10 +1,12 @@
 import { setMaxListeners } from 'node:events';
 import type { Connection, IdentifyResult, Libp2p, PrivateKey, Stream } from '@libp2p/interface';
+import type { Multiaddr } from '@multiformats/multiaddr';
 import { hexOf } from '../../../protocols/hex.ts';
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL, gossipTopic } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
@@ -16,12 +18,13 @@ import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
 import { DhtRefresh } from './dht-refresh.ts';
-import { addressOf, dialPeer } from './dial-peer.ts';
+import { findAddresses } from './dht.ts';
+import { addressOf, dialPeer, knownAddresses } from './dial-peer.ts';
 import { disconnectPeer } from './disconnect.ts';
 import { GossipTopic } from './gossip-topic.ts';
 import { closeIdleConnections } from './idle-connections.ts';
 import { LinkTable } from './link-table.ts';
-import { LookupRate } from './lookup-rate.ts';
+import { LookupRate, LOOKUPS_OF_ALL } from './lookup-rate.ts';
 import { sourceOf, withoutPeer } from './multiaddrs.ts';
 import { limitsOf, type Libp2pNetworkOptions } from './network-options.ts';
 import { nodeIdOf, peerIdOf } from './node-ids.ts';
@@ -66,6 +69,8 @@ class Libp2pNetwork implements Network {
   readonly #clock: Clock;
   readonly #tasks: Tasks;
   readonly #lookups: LookupRate;
+  /** Limits the lookups of `canDial` that find nothing. A token that may only read can cause them. */
+  readonly #vainLookups: RateLimiter;
   #running: Running | undefined;
   #started = false;
   #syncStreams = 0;
@@ -81,6 +86,7 @@ class Libp2pNetwork implements Network {
     this.#clock = options.clock ?? systemClock;
     this.#tasks = new Tasks(this.#clock);
     this.#lookups = new LookupRate(this.#clock);
+    this.#vainLookups = new RateLimiter(this.#clock, LOOKUPS_OF_ALL, 1);
     // The call is deferred, since handlers never run inside a call to the network.
     this.#misbehavingPeers = new MisbehavingPeers({
       clock: this.#clock,
@@ -235,6 +241,26 @@ class Libp2pNetwork implements Network {
         }
       }
     });
+  }
+
+  async canDial(nodeId: NodeId): Promise<boolean> {
+    const [node, peerId] = [this.#running?.node, peerIdOf(nodeId)];
+    if (node === undefined) return false;
+    const hasDialable = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
+      addresses.length > 0 && node.isDialable([...addresses]);
+    if (node.getConnections(peerId).length > 0 || (await hasDialable(await knownAddresses(node, peerId)))) return true;
+    if (!this.#vainLookups.take('')) return false;
+    const limit = deadline(this.#clock, this.#limits.lookupTimeoutMs, this.#tasks.signal);
+    try {
+      for await (const found of findAddresses(node.services.dht, peerId, limit.signal)) {
+        if (!(await hasDialable(found))) continue;
+        this.#vainLookups.giveBack('', 1);
+        return true;
+      }
+      return false;
+    } finally {
+      limit.clear();
+    }
   }
 
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {

@@ -59,6 +59,11 @@ class JoinedNetwork implements Network {
     }
   }
 
+  /** Lightning comes first, since an announced address saves a lookup in the DHT. */
+  async canDial(nodeId: NodeId): Promise<boolean> {
+    return (await this.#lightning.canDial(nodeId)) || this.#mesh.canDial(nodeId);
+  }
+
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {
     await this.#linked.get(nodeId)?.disconnect(nodeId, reason);
   }

@@ -114,6 +114,8 @@ export interface Network {
    * channel messages is up. Throws `NetworkError`.
    */
   connect(nodeId: NodeId, address?: string): Promise<void>;
+  /** Whether `connect` would find an address to try. This may ask the DHT or the DNS, but makes no link. */
+  canDial(nodeId: NodeId): Promise<boolean>;
   disconnect(nodeId: NodeId, reason: string): Promise<void>;
   /**
    * Queues messages to a connected peer. Those of one call leave in one write. Never throws. Without a connection it

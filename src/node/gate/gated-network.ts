@@ -63,6 +63,7 @@ export function gatedNetwork(network: Network, gate: Gate): Network {
   return overriding(network, {
     start: (handlers) => network.start(watching(handlers)),
     connect: (nodeId, address) => gate.through(() => network.connect(nodeId, address)),
+    canDial: (nodeId) => gate.through(() => network.canDial(nodeId)),
     disconnect(nodeId, reason) {
       const link = links.get(nodeId);
       return gate.through(() => (links.get(nodeId) === link ? network.disconnect(nodeId, reason) : Promise.resolve()));

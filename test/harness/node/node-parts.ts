@@ -48,6 +48,10 @@ export class FakeNetwork implements Network {
     return new Promise((resolve, reject) => void this.dials.push({ nodeId, address, resolve, reject }));
   }
 
+  async canDial(): Promise<boolean> {
+    return false;
+  }
+
   disconnect(nodeId: NodeId, reason: string): Promise<void> {
     this.disconnects.push({ nodeId, reason });
     return this.onDisconnect(nodeId, reason);

@@ -191,6 +191,10 @@ class MemoryNetwork implements Network, LinkOwner {
     return dial.promise;
   }
 
+  async canDial(nodeId: NodeId): Promise<boolean> {
+    return this.#hub.nodes.has(nodeId);
+  }
+
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {
     const end = this.ends.get(nodeId);
     if (end?.state === 'up' && this.alive) await this.#disconnectPeer(end, reason, 'the peer disconnected');

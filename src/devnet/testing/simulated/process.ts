@@ -175,6 +175,7 @@ export class MeshProcess {
       stop: () => network.stop(),
       listenAddresses: () => network.listenAddresses(),
       connect: (nodeId, address) => (this.passes() ? this.#promise(network.connect(nodeId, address)) : never()),
+      canDial: (nodeId) => this.#promise(network.canDial(nodeId)),
       disconnect: (nodeId, reason) => (this.passes() ? this.#promise(network.disconnect(nodeId, reason)) : never()),
       send: (nodeId, messages) => {
         if (this.passes()) network.send(nodeId, messages);

@@ -3,6 +3,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { decodeGossip, type GossipOf } from '../../../../protocols/gossip/gossip-message.ts';
 import { LightningNetwork } from '../../../../src/adapters/bolt8/lightning-network.ts';
+import { DnsSources } from '../../../../src/adapters/dns-seeds/dns-sources.ts';
+import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { joinNetworks } from '../../../../src/adapters/tcp/joined-network.ts';
 import { NetworkError } from '../../../../src/lightning/network/errors.ts';
 import type { Network, NetworkHandlers } from '../../../../src/lightning/network/network.ts';
@@ -19,6 +21,8 @@ class Scripted implements Network {
   handlers!: NetworkHandlers;
   onStart = async (): Promise<void> => {};
   onConnect = async (): Promise<void> => {};
+
+  canDial = async (): Promise<boolean> => false;
 
   async start(handlers: NetworkHandlers): Promise<void> {
     this.handlers = handlers;
@@ -104,6 +108,21 @@ it('a liar is remembered though it has hung up, over whichever network it lied',
   lightning.handlers.onPeerConnected(peer, info);
   joined.distrustGossip(peer);
   expect([mesh.calls, lightning.calls]).toEqual([['distrust'], ['distrust', 'distrust']]);
+});
+
+it('can dial a public address, an onion address only with Tor, and whatever the mesh finds', async () => {
+  const canDial = (announced: string[], dialer = new Dialer()): Promise<boolean> => {
+    const key = { publicKey: self.publicKey, ecdh: () => new Uint8Array(32) };
+    const findAddresses = () => new DnsSources({ seeds: [], nodes: [] }, dialer).dialable(announced);
+    const options = { nodeId: self.nodeId, key, listen: [], chainHash: CHAIN_HASH, findAddresses, dialer };
+    return joinNetworks(mesh, new LightningNetwork(options)).canDial(peer);
+  };
+  const [onion, inLan, inPublic] = [`${'a'.repeat(55)}d.onion:9735`, '10.0.0.1:9735', '11.0.0.1:9735'];
+  const withTor = new Dialer({ tor: { socks: { type: 'ipv4', host: '127.0.0.1', port: 1 }, isStrict: false } });
+  expect([await canDial([]), await canDial([inLan]), await canDial([onion])]).toEqual([false, false, false]);
+  expect([await canDial([onion, inPublic]), await canDial([onion], withTor)]).toEqual([true, true]);
+  mesh.canDial = async () => true;
+  expect(await canDial([inLan])).toBe(true);
 });
 
 it('what the mesh tells before Lightning runs, or after it has stopped, is judged all the same', async () => {
