@@ -39,6 +39,7 @@ import { searchMethods } from './contract/search.ts';
 import { sequenceMethods } from './contract/sequence.ts';
 import { splicesMethods } from './contract/splices.ts';
 import { streamsMethods } from './contract/streams.ts';
+import { suggestionsMethods } from './contract/suggestions.ts';
 import { tipsMethods } from './contract/tips.ts';
 import { tokensMethods } from './contract/tokens.ts';
 import { towersMethods } from './contract/towers.ts';
@@ -86,6 +87,7 @@ export const coreContract = {
   ...routesMethods,
   ...forwardsMethods,
   ...graphMethods,
+  ...suggestionsMethods,
   ...messagesMethods,
   ...tokensMethods,
 };

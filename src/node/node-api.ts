@@ -4,6 +4,7 @@ import { channelsApi } from '../api/answers/channels/channels-api.ts';
 import { momentsApi } from '../api/answers/channels/moments-api.ts';
 import { openApi } from '../api/answers/channels/open-api.ts';
 import { quiescenceApi, spliceApi } from '../api/answers/channels/splice-api.ts';
+import { suggestApi } from '../api/answers/channels/suggest-api.ts';
 import { pendingApi } from '../api/answers/closing/pending-api.ts';
 import { failoverApi } from '../api/answers/failover-api.ts';
 import { feeEstimatesApi } from '../api/answers/fee-estimates-api.ts';
@@ -63,6 +64,7 @@ export function nodeApi(node: Node): NodeApi {
     ...failoverApi(node),
     ...towersApi(node),
     ...graphApi(node),
+    ...suggestApi(node),
     ...messagesApi(node),
     ...decodeApi(node),
     ...paymentsApi(node),

@@ -8,7 +8,7 @@ import {
 import { ApiError, ConnectionError } from '../../api/errors.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { lifecycleText } from '../../common/state-text.ts';
-import { list, table } from '../../common/text.ts';
+import { harmless, list, table } from '../../common/text.ts';
 import type { Input, Output } from '../../sdk/client/client.ts';
 import { channelsWithIds } from '../aliases.ts';
 import { withChannels } from '../channel-list/channel-list.ts';
@@ -76,6 +76,15 @@ export const openmany: CommandOf<'openmany'> = {
         call.print('channels', { channels: await whileFunded(channelsWithIds(call.client, ids)) });
       },
     },
+  },
+};
+
+export const suggest: CommandOf<'suggest'> = {
+  ...amountOrAll,
+  text({ amountSat, peers, advice }) {
+    const entries = peers.map(({ nodeId, alias, reason }) => `${fullNodeName(nodeId, alias)}\n  ${harmless(reason)}`);
+    const command = peers[0] && `To open a channel with the first:\n  runnel open ${peers[0].nodeId} ${amountSat}`;
+    return [...entries, advice && harmless(advice), command].filter(Boolean).join('\n\n');
   },
 };
 

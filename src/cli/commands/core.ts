@@ -80,7 +80,7 @@ import {
   renderUtxos,
   renderWithdrawal,
 } from '../render/wallet.ts';
-import { amountOrAll, close, open, openmany, splice } from './channels.ts';
+import { amountOrAll, close, open, openmany, splice, suggest } from './channels.ts';
 import {
   invoices,
   keysend,
@@ -180,6 +180,7 @@ export const coreCommands = [
     entries: {
       open,
       openmany,
+      suggest,
       channels: { text: renderChannels },
       channel: { text: renderChannel, brief: briefChannel },
       setpolicy,
