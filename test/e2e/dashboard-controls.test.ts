@@ -1,6 +1,6 @@
 /** The dashboard sets a channel's policy, chooses and freezes UTXOs, and steers payments. */
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { startInProcess } from '../../src/devnet/testing/in-process/mesh.ts';
 import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
@@ -59,6 +59,31 @@ describeInBrowser("an operator's controls in the dashboard", () => {
     await visitor.press('Enter');
     await visitor.clicks('button', /^Open for /);
     await expect.poll(async () => (await alice.channels()).channels).toHaveLength(2);
+    await visitor.leave();
+    expect(visitor.offences).toEqual([]);
+  });
+
+  it('open a channel with a suggested peer', async () => {
+    const topology = topologyOf({
+      channels: [
+        ['alice', 'bob'],
+        ['bob', 'carol'],
+        ['carol', 'dave'],
+        ['carol', 'erin'],
+      ],
+    });
+    const { mesh: line } = await startInProcess(topology, { seed: 'suggestions', date: 'today' });
+    onTestFinished(() => line.stop());
+    const alice = line.node('alice');
+    const visitor = await Visitor.open(browser, `${alice.url}/#token=${alice.token}&to=/channels`);
+    await visitor.page.getByRole('button', { name: 'Open channel', exact: true }).click();
+    await visitor.fills('Capacity in sat', '500k');
+    await visitor.sees(/^Suggested peers for 500.000 sat/);
+    await visitor.clicks('button', /^carol .*best route to/);
+    await expectSound(visitor);
+    await visitor.clicks('button', 'Review');
+    await visitor.clicks('button', /^Open for 500/);
+    await visitor.sees('The channel with carol is being opened');
     await visitor.leave();
     expect(visitor.offences).toEqual([]);
   });

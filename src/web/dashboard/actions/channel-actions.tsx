@@ -17,6 +17,7 @@ import { listField, satField, optionalMsat } from './fields.ts';
 import { openingQuote } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 import { warned } from './spending.ts';
+import { SuggestedPeers } from './suggested-peers.tsx';
 import { UtxosField } from './wallet-actions.tsx';
 
 const NodeField = () =>
@@ -42,7 +43,7 @@ export function OpenChannel(props: {
   readonly class?: string;
 }) {
   const { client, name, button = 'Open channel' } = props;
-  const isAll = useSignal(false);
+  const [isAll, amountText] = [useSignal(false), useSignal('')];
   return (
     <SpendAction
       client={client}
@@ -69,6 +70,7 @@ export function OpenChannel(props: {
           inputMode="numeric"
           required
           hint="Funded from the on-chain wallet. It becomes your local balance."
+          onText={(text) => (amountText.value = text)}
         />
       )}
       {!isForeign(client) && (
@@ -76,6 +78,7 @@ export function OpenChannel(props: {
           <Check name="all" state={isAll}>
             Use all but the fee reserve
           </Check>
+          {props.nodeId === undefined && <SuggestedPeers client={client} amountText={amountText} isAll={isAll.value} />}
           <UtxosField />
         </>
       )}
