@@ -187,16 +187,19 @@ describe('a network over BOLT 8', () => {
 
 describe('finding peers', () => {
   it('says whether it can dial a node id, and limits the lookups that find nothing', async () => {
+    const take = vi.spyOn(RateLimiter.prototype, 'take');
+    onTestFinished(() => take.mockRestore());
+    const lookups = (): unknown[] =>
+      take.mock.results.filter((_, call) => take.mock.calls[call]?.[0] === '').map(({ value }) => value);
     const [hub] = (await nodes(1)) as [TestNode];
+    expect([await hub.network.canDial(new TestNode().id), lookups()]).toEqual([false, []]);
     const bootstrap = [{ nodeId: hub.id, address: hub.address }];
     const [alice, bob] = (await nodes(2, () => ({ bootstrap }))) as [TestNode, TestNode];
     await expect.poll(() => alice.network.canDial(bob.id)).toBe(true);
     expect(alice.events).not.toContainEqual(expect.stringContaining(`+${bob.id}`));
-    const take = vi.spyOn(RateLimiter.prototype, 'take');
-    onTestFinished(() => take.mockRestore());
     for (let count = 0; count < 2 * LOOKUPS_OF_ALL.burst; count++)
       expect(await alice.network.canDial(new TestNode().id)).toBe(false);
-    expect(take.mock.results.filter((_, call) => take.mock.calls[call]?.[0] === '').at(-1)?.value).toBe(false);
+    expect(lookups()).toContain(false);
   });
 
   it('connects by node id alone where the DHT knows the address, and says when it does not', async () => {

@@ -249,7 +249,8 @@ class Libp2pNetwork implements Network {
     const hasDialable = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
       addresses.length > 0 && node.isDialable([...addresses]);
     if (node.getConnections(peerId).length > 0 || (await hasDialable(await knownAddresses(node, peerId)))) return true;
-    if (!this.#vainLookups.take('')) return false;
+    // With nobody to ask, as is usual on mainnet, the DHT would wait for a first contact until the lookup times out.
+    if (node.getConnections().length === 0 || !this.#vainLookups.take('')) return false;
     const limit = deadline(this.#clock, this.#limits.lookupTimeoutMs, this.#tasks.signal);
     try {
       for await (const found of findAddresses(node.services.dht, peerId, limit.signal)) {

@@ -62,13 +62,12 @@ it('suggests a large channel only with a peer that supports it', async () => {
   expect(await names(2n ** 24n)).not.toContain('carol');
 });
 
-it('stops looking up addresses once their time is used up', async () => {
+it('gives up a lookup that never ends, and still takes a peer whose address is known', async () => {
   onTestFinished(() => void vi.restoreAllMocks());
-  const { network, clock } = mesh.named('alice').node.options;
-  const slowly = (): Promise<boolean> => new Promise((resolve) => clock.setTimer(11_000, () => resolve(false)));
-  const canDial = vi.spyOn(network, 'canDial').mockImplementation(slowly);
-  expect(await names()).toEqual(['carol']);
-  expect(canDial).toHaveBeenCalledOnce();
+  const canDial = vi.spyOn(mesh.named('alice').node.options.network, 'canDial');
+  canDial.mockReturnValueOnce(new Promise(() => {}));
+  expect(await names()).toHaveLength(2);
+  expect(canDial).toHaveBeenCalledTimes(2);
 });
 
 it('does no work for a caller that has gone', async () => {

@@ -16,8 +16,8 @@ import { FUNDING_TARGET_BLOCKS } from './open-api.ts';
 import { largestChannel } from './open-plan.ts';
 import { aliasOf } from './shown-channel.ts';
 
-/** Each lookup of an address may take seconds. After this time, only peers that need none count as reachable. */
-const LOOKUPS_MS = 10_000;
+/** Lookups in the DHT or the DNS may take long. They share the first time, and then each gets only the second. */
+const [LOOKUPS_MS, LATE_LOOKUP_MS] = [8_000, 100];
 const LOADING = 'The graph is still loading. Ask again when `runnel getinfo` no longer says so.';
 
 /** The API's method that suggests peers for a new channel. */
@@ -51,7 +51,7 @@ function checked({ options }: ApiNode, amountSat: Sat): Sat {
 }
 
 async function suggestions(node: ApiNode, amountSat: Sat): Promise<Output<'suggest'>> {
-  const { options, peers, graph, gossip, tasks } = node;
+  const { options, graph, gossip, tasks } = node;
   const steps = surveyPeers(graph, {
     self: node.nodeId,
     amountSat,
@@ -61,11 +61,7 @@ async function suggestions(node: ApiNode, amountSat: Sat): Promise<Output<'sugge
   });
   const survey = await inSlices(steps, options.schedule, tasks.signal);
   const untilMs = options.clock.now() + LOOKUPS_MS;
-  const isReachable = async (nodeId: NodeId): Promise<boolean> =>
-    peers.isUp(nodeId) ||
-    peers.address(nodeId) !== undefined ||
-    (options.clock.now() < untilMs && options.network.canDial(nodeId));
-  const chosen = await choosePeers(survey, isReachable, options.schedule);
+  const chosen = await choosePeers(survey, (nodeId) => isReachable(node, nodeId, untilMs), options.schedule);
   if (chosen.length === 0) return { amountSat, peers: [], advice: whyNone(node, amountSat, survey.candidates.length) };
   return {
     amountSat,
@@ -101,6 +97,14 @@ function isEligible({ peers, gossip }: ApiNode, nodeId: NodeId, amountSat: Sat):
   const features = peers.isUp(nodeId) ? peers.features(nodeId) : knownNode(gossip.store, nodeId)?.message.features;
   if (features === undefined || peers.isApart(nodeId) || !hasFeature(features, 'option_anchors')) return false;
   return amountSat < LARGE_CHANNEL_SATOSHIS || hasFeature(features, 'option_support_large_channel');
+}
+
+async function isReachable({ peers, options }: ApiNode, nodeId: NodeId, untilMs: number): Promise<boolean> {
+  if (peers.isUp(nodeId) || peers.address(nodeId) !== undefined) return true;
+  const { clock, network } = options;
+  const late = Promise.withResolvers<boolean>();
+  const cancel = clock.setTimer(Math.max(untilMs - clock.now(), LATE_LOOKUP_MS), () => late.resolve(false));
+  return Promise.race([network.canDial(nodeId), late.promise]).finally(cancel);
 }
 
 function reasonOf({ share, numChannels, feePpm }: Suggestion): string {
