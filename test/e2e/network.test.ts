@@ -197,6 +197,8 @@ describe('finding peers', () => {
     const [alice, bob] = (await nodes(2, () => ({ bootstrap }))) as [TestNode, TestNode];
     await expect.poll(() => alice.network.canDial(bob.id)).toBe(true);
     expect(alice.events).not.toContainEqual(expect.stringContaining(`+${bob.id}`));
+    await bob.network.stop();
+    await expect.poll(() => alice.network.canDial(bob.id)).toBe(false);
     for (let count = 0; count < 2 * LOOKUPS_OF_ALL.burst; count++)
       expect(await alice.network.canDial(new TestNode().id)).toBe(false);
     expect(lookups()).toContain(false);

@@ -74,6 +74,9 @@ describeBehindNat('a shared cluster', () => {
     const aliases = (await kim.json('runnel graph')).nodes.map(({ alias }: { alias: string }) => alias);
     expect(aliases).toEqual(expect.arrayContaining(['hana', 'ivan', 'june', 'kim']));
 
+    const suggested = (await kim.json('runnel suggest 500000')).peers.map(({ alias }: { alias: string }) => alias);
+    expect(suggested).toEqual([expect.stringMatching(/^(hana|ivan)$/)]);
+
     const pays = (payer: Machine, payee: string): Promise<unknown> =>
       vi.waitFor(() => payer.run(`runnel keysend ${payee} 100 --timeout 5`), SLOWLY);
     for (const [sleeper, name, payer] of [

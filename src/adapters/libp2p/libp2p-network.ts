@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import type { Connection, IdentifyResult, Libp2p, PrivateKey, Stream } from '@libp2p/interface';
-import type { Multiaddr } from '@multiformats/multiaddr';
 import { hexOf } from '../../../protocols/hex.ts';
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL, gossipTopic } from '../../../protocols/ids.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -18,8 +17,7 @@ import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
 import { DhtRefresh } from './dht-refresh.ts';
-import { findAddresses } from './dht.ts';
-import { addressOf, dialPeer, knownAddresses } from './dial-peer.ts';
+import { addressOf, dialPeer } from './dial-peer.ts';
 import { disconnectPeer } from './disconnect.ts';
 import { GossipTopic } from './gossip-topic.ts';
 import { closeIdleConnections } from './idle-connections.ts';
@@ -69,8 +67,8 @@ class Libp2pNetwork implements Network {
   readonly #clock: Clock;
   readonly #tasks: Tasks;
   readonly #lookups: LookupRate;
-  /** Limits the lookups of `canDial` that find nothing. A token that may only read can cause them. */
-  readonly #vainLookups: RateLimiter;
+  /** Limits the dials of `canDial` that fail. A token that may only read can cause them. */
+  readonly #vainDials: RateLimiter;
   #running: Running | undefined;
   #started = false;
   #syncStreams = 0;
@@ -86,7 +84,7 @@ class Libp2pNetwork implements Network {
     this.#clock = options.clock ?? systemClock;
     this.#tasks = new Tasks(this.#clock);
     this.#lookups = new LookupRate(this.#clock);
-    this.#vainLookups = new RateLimiter(this.#clock, LOOKUPS_OF_ALL, 1);
+    this.#vainDials = new RateLimiter(this.#clock, LOOKUPS_OF_ALL, 1);
     // The call is deferred, since handlers never run inside a call to the network.
     this.#misbehavingPeers = new MisbehavingPeers({
       clock: this.#clock,
@@ -243,24 +241,23 @@ class Libp2pNetwork implements Network {
     });
   }
 
+  /** Really dials, since the DHT remembers the addresses of nodes that have stopped. The idle connection closes later. */
   async canDial(nodeId: NodeId): Promise<boolean> {
     const [node, peerId] = [this.#running?.node, peerIdOf(nodeId)];
-    if (node === undefined) return false;
-    const hasDialable = async (addresses: readonly Multiaddr[]): Promise<boolean> =>
-      addresses.length > 0 && node.isDialable([...addresses]);
-    if (node.getConnections(peerId).length > 0 || (await hasDialable(await knownAddresses(node, peerId)))) return true;
     // With nobody to ask, as is usual on mainnet, the DHT would wait for a first contact until the lookup times out.
-    if (node.getConnections().length === 0 || !this.#vainLookups.take('')) return false;
-    const limit = deadline(this.#clock, this.#limits.lookupTimeoutMs, this.#tasks.signal);
+    if (node === undefined || node.getConnections().length === 0) return false;
+    if (node.getConnections(peerId).length > 0) return true;
+    if (!this.#vainDials.take('')) return false;
+    const { lookupTimeoutMs } = this.#limits;
+    const { signal, clear } = deadline(this.#clock, lookupTimeoutMs, this.#tasks.signal);
     try {
-      for await (const found of findAddresses(node.services.dht, peerId, limit.signal)) {
-        if (!(await hasDialable(found))) continue;
-        this.#vainLookups.giveBack('', 1);
-        return true;
-      }
+      await dialPeer(node, peerId, { mayLookUp: () => true, signal, lookupTimeoutMs, clock: this.#clock });
+      this.#vainDials.giveBack('', 1);
+      return true;
+    } catch {
       return false;
     } finally {
-      limit.clear();
+      clear();
     }
   }
 

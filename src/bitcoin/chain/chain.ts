@@ -180,3 +180,7 @@ export interface Chain {
    */
   floorFeeratePerKw(): Promise<number>;
 }
+
+/** Tells whether a backend can look up the funding outputs of announced channels. */
+export const verifiesChannels = ({ light }: Pick<Chain, 'light'>): boolean =>
+  light?.findsOutputs ?? light === undefined;

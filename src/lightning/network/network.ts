@@ -114,7 +114,7 @@ export interface Network {
    * channel messages is up. Throws `NetworkError`.
    */
   connect(nodeId: NodeId, address?: string): Promise<void>;
-  /** Whether `connect` would find an address to try. This may ask the DHT or the DNS, but makes no link. */
+  /** Whether `connect` would probably succeed. This may ask the DNS, or dial a node of the mesh, but makes no link. */
   canDial(nodeId: NodeId): Promise<boolean>;
   disconnect(nodeId: NodeId, reason: string): Promise<void>;
   /**

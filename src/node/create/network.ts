@@ -13,6 +13,7 @@ import type {
   NodeOptions,
   StreamRows,
 } from '../../api/core-parts.ts';
+import { verifiesChannels } from '../../bitcoin/chain/chain.ts';
 import type { StorageError } from '../../common/storage/database.ts';
 import { Backups } from '../../lightning/backup/backups.ts';
 import { Waking } from '../../lightning/chain/waking.ts';
@@ -94,10 +95,9 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     channelStandings: () => channelStandings(channels, inboundFeeOf),
   });
-  const light: LightGossip | undefined =
-    options.chain.light === undefined || options.chain.light.findsOutputs === true
-      ? undefined
-      : { ownOutput: (shortChannelId) => ownOutput(channels, shortChannelId), isTrusted };
+  const light: LightGossip | undefined = verifiesChannels(options.chain)
+    ? undefined
+    : { ownOutput: (shortChannelId) => ownOutput(channels, shortChannelId), isTrusted };
   const stakeOf = (nodeId: NodeId): Stake => {
     if (!isKept(nodeId)) return 'none';
     return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';

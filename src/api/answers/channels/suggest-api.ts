@@ -4,6 +4,7 @@ import { LARGE_CHANNEL_SATOSHIS } from '../../../../machines/channel/policy.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Msat, NodeId, Sat } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
+import { verifiesChannels } from '../../../bitcoin/chain/chain.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import { inSlices } from '../../../common/runtime/slices.ts';
 import { counted } from '../../../common/text.ts';
@@ -56,7 +57,7 @@ async function suggestions(node: ApiNode, amountSat: Sat): Promise<Output<'sugge
     self: node.nodeId,
     amountSat,
     balancesMsat: balancesOf(node),
-    anchors: options.chain.light && anchorsOf(node),
+    anchors: verifiesChannels(options.chain) ? undefined : anchorsOf(node),
     isEligible: (nodeId) => isEligible(node, nodeId, amountSat),
   });
   const survey = await inSlices(steps, options.schedule, tasks.signal);
@@ -100,7 +101,7 @@ function isEligible({ peers, gossip }: ApiNode, nodeId: NodeId, amountSat: Sat):
 }
 
 async function isReachable({ peers, options }: ApiNode, nodeId: NodeId, untilMs: number): Promise<boolean> {
-  if (peers.isUp(nodeId) || peers.address(nodeId) !== undefined) return true;
+  if (peers.isUp(nodeId)) return true;
   const { clock, network } = options;
   const late = Promise.withResolvers<boolean>();
   const cancel = clock.setTimer(Math.max(untilMs - clock.now(), LATE_LOOKUP_MS), () => late.resolve(false));
@@ -118,9 +119,9 @@ function whyNone(node: ApiNode, amountSat: Sat, numCandidates: number): string {
   const open = `open a channel with a node that you know: \`runnel open <node id> ${amountSat}\`.`;
   if (gossip.progress.isLoading) return LOADING;
   if (graph.channelCount === 0) return `The graph is empty. ${connect} If the mesh has no channels yet, ${open}`;
-  if (options.chain.light && anchorsOf(node).size === 0)
+  if (!verifiesChannels(options.chain) && anchorsOf(node).size === 0)
     return `A light node relies on its peers to judge the graph, and none of them is in it. ${connect}`;
-  if (numCandidates > 0) return `This node has no address for any suitable node, or needs Tor to dial it. ${connect}`;
+  if (numCandidates > 0) return `Each suitable node is offline, has no address, or needs Tor. ${connect}`;
   return (
     `No node of the graph suits a channel of ${formatSat(amountSat)}, apart from any that you have a channel with. ` +
     `Try another amount, or ${open}`

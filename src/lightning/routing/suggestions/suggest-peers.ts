@@ -15,6 +15,7 @@ const PAYMENTS_PER_CHANNEL = 20n;
 const MAX_CANDIDATES = 100;
 /** A peer whose gain is within this share of the best counts as equally good. */
 const TOLERANCE = 0.1;
+const CHECKS_AT_ONCE = 12;
 /** Gossip has no minimum channel size. A node with this many channels, all of them larger, probably has one. */
 const TELLING_CHANNELS = 50;
 
@@ -77,13 +78,19 @@ export function* surveyPeers(channels: ChannelGraph, request: SuggestionRequest)
 const wantsMore = (edges: readonly Edge[], amountSat: Sat): boolean =>
   edges.length >= TELLING_CHANNELS && edges.every(({ capacity }) => capacity > toMsat(amountSat));
 
-/** `isReachable` may have to ask the network, so it is called only for a peer that would otherwise be chosen. */
+/** `isReachable` may have to ask the network, so it is called only for the best peers. */
 export async function choosePeers(
   survey: Survey,
   isReachable: (nodeId: NodeId) => Promise<boolean>,
   schedule: (run: () => void) => void,
 ): Promise<Suggestion[]> {
   const reachable = new Map<NodeId, boolean>();
+  const checks = new Map<NodeId, Promise<unknown>>();
+  const check = ({ nodeId }: Candidate): Promise<unknown> => {
+    const checking = checks.get(nodeId) ?? isReachable(nodeId).then((result) => reachable.set(nodeId, result));
+    checks.set(nodeId, checking);
+    return checking;
+  };
   async function bestBeside(others: readonly Candidate[], tolerance: number): Promise<Candidate[]> {
     let left = await inSlices(gainsBeside(survey, others), schedule);
     for (;;) {
@@ -92,7 +99,11 @@ export async function choosePeers(
       const peer = left.findLast(({ gain }) => gain >= enough)?.peer;
       if (peer === undefined) return [];
       if (reachable.has(peer.nodeId)) return [peer];
-      reachable.set(peer.nodeId, await isReachable(peer.nodeId));
+      await check(peer);
+      if (reachable.get(peer.nodeId) === true) continue;
+      // Nodes often go offline together, as those of one machine do, and each check of such a node takes seconds.
+      const next = left.toSorted((a, b) => b.gain - a.gain).slice(0, CHECKS_AT_ONCE);
+      await Promise.all(next.map((each) => check(each.peer)));
     }
   }
 
