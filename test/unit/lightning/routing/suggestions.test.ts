@@ -84,8 +84,8 @@ it('replaces an unreachable peer, and asks about no peer twice', async () => {
   const isReachable = async (nodeId: NodeId): Promise<boolean> => asked.push(nameOf(nodeId)) > 1;
   const chosen = await choosePeers(atOnce(surveyPeers(graphOf(REGIONS), REQUEST)), isReachable, setImmediate);
   expect(asked).toEqual([...new Set(asked)]);
-  expect(asked).toEqual(expect.arrayContaining(['west', ...chosen.map(({ nodeId }) => nodeId)]));
-  expect(chosen.map(({ nodeId }) => nodeId)).not.toContain('west');
+  expect(asked).toEqual(expect.arrayContaining(['west', ...chosen.map(({ nodeId }) => nameOf(nodeId))]));
+  expect(chosen.map(({ nodeId }) => nameOf(nodeId))).not.toContain('west');
   expect(chosen).toHaveLength(3);
 });
 
