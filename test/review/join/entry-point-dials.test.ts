@@ -1,0 +1,57 @@
+/** An entry point comes from an untrusted link, and may name any node id. On real sockets of 127.0.0.1. */
+// @module-tag long
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../../../src/adapters/libp2p/libp2p-network.ts';
+import type { Network } from '../../../src/lightning/network/network.ts';
+
+async function start(name: string, options: Partial<Libp2pNetworkOptions> = {}): Promise<Network> {
+  const network = createLibp2pNetwork({
+    privateKey: createHash('sha256').update(name).digest(),
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    chainHash: new Uint8Array(32),
+    ...options,
+  });
+  await network.start({
+    onPeerConnected() {},
+    onPeerDisconnected() {},
+    onPeerAddress() {},
+    onMessage() {},
+    onGossip: async () => 'ignore',
+    onGossipDistrusted: () => true,
+    isKept: () => true,
+    async *onSyncRequest() {},
+  });
+  onTestFinished(() => network.stop());
+  return network;
+}
+
+/** Accepts connections, as `join` checks, and never answers. */
+async function silentAddress(): Promise<string> {
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => sockets.push(socket.on('error', () => {}))).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`;
+}
+
+it.each([0, 1, 5])('%i silent entry points with the id of a channel peer do not keep the node from it', async (count) => {
+  const peer = await start('peer');
+  const addresses = await Promise.all(Array.from({ length: count }, silentAddress));
+  const node = await start('node', { entryPoints: () => addresses.map((address) => ({ nodeId: peer.nodeId, address })) });
+  const outcomes: string[] = [];
+  const startedMs = performance.now();
+  while (outcomes.length < 3 && !outcomes.at(-1)?.startsWith('connected')) {
+    const outcome = await node.connect(peer.nodeId, peer.listenAddresses()[0]).then(
+      () => 'connected',
+      (error: Error) => error.message,
+    );
+    outcomes.push(`${outcome} after ${Math.floor((performance.now() - startedMs) / 10_000) * 10} s`);
+  }
+  expect(outcomes).toEqual(['connected after 0 s']);
+}, 120_000);
