@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
 import { encodeMessageSignature } from '../../../src/bitcoin/keys/signed-message.ts';
 import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
@@ -44,7 +44,7 @@ async function newFaucet(stored: Partial<Share> = {}) {
   });
   onTestFinished(() => faucet.close());
   const wait = (): Promise<number> => clock.run({ untilMs: clock.now() + 3_000 });
-  return { chain, control, faucet, wait };
+  return { chain, control, faucet, rpc, wait };
 }
 
 function guest(seed: number, multiaddrs = [`/ip4/127.0.0.1/tcp/9736`, `/ip4/${HOST}/tcp/9736`]) {
@@ -82,4 +82,13 @@ it('has room for a guest although one other has asked for many names', async () 
   for (let index = 0; index < 200; index++) faucet.welcome({ name: 'mallory' }, HOST);
   // No guest has got any money, and the whole class is behind this NAT.
   expect(() => faucet.welcome({ name: 'dana' }, HOST)).not.toThrow();
+});
+
+it('pays the first guest of an old chain without reading all of its blocks', { tags: ['long'] }, async () => {
+  const { control, faucet, rpc } = await newFaucet();
+  // From block 1,500 on, a reward is less than a grant. A cluster reaches this height after four hours.
+  await control.mine(3_000);
+  const call = vi.spyOn(rpc, 'call');
+  await faucet.fund(guest(1).request, HOST);
+  expect(call.mock.calls.length).toBeLessThan(500);
 });
