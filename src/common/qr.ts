@@ -4,7 +4,7 @@ import { encodeQR } from 'qr';
 /** ISO/IEC 18004 asks for a light margin of four modules, without which many readers find no code. */
 const QUIET_ZONE = 4;
 
-/** Invoices, offers, LNURLs, invitations and SegWit addresses mean the same in capitals, which take a third less room in a code. */
+/** Invoices, offers, LNURLs, invitations and SegWit addresses mean the same in capitals, which take a third less room. */
 const CASELESS = /^(?:(?:lightning:)?ln|runnel:join1|(?:bitcoin:)?(?:bc|tb|bcrt)1)[a-z\d]+$/;
 
 /** Returns the rows of the code with its margin; true is dark. Throws if the text is too long for any code. */

@@ -30,7 +30,8 @@ export function readEntryPoints(dataDir: string): EntryPoint[] {
   }
 }
 
-export function addEntryPoints(dataDir: string, added: readonly EntryPoint[]): void {
-  const lines = new Set([...added, ...readEntryPoints(dataDir)].map(lineOf));
+/** The newest entry points come first. */
+export function writeEntryPoints(dataDir: string, entryPoints: readonly EntryPoint[]): void {
+  const lines = new Set(entryPoints.map(lineOf));
   writeFileDurably(join(dataDir, ENTRY_POINTS_FILE), [...lines].slice(0, MAX_STORED_ENTRY_POINTS).join(''));
 }

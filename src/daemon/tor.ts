@@ -19,10 +19,11 @@ import { LIGHTNING_PORT, MESH_PORT } from './config/written-forms.ts';
 import { TOWER_ONION_KEY_FILE } from './data-files.ts';
 
 /** Returns the dialer for all outgoing connections of a daemon. */
-export function dialerOf({ tor, detoursFile }: Config): Dialer {
+export function dialerOf({ tor, detoursFile, announce }: Config): Dialer {
+  const ownHosts = announce.flatMap((multiaddr) => multiaddr.split('/')[2] ?? []);
   return new Dialer({
     tor: tor.mode === 'off' ? undefined : { socks: socksOf(tor), isStrict: tor.mode === 'strict' },
-    detours: detoursFile === undefined ? undefined : new Detours(detoursFile),
+    detours: detoursFile === undefined ? undefined : new Detours(detoursFile, ownHosts),
   });
 }
 

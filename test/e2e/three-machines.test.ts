@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { seedFileState } from '../../src/adapters/files/seed-file.ts';
 import { ungrouped } from '../../src/common/amounts.ts';
 import { encodeInvitation, readInvitation } from '../../src/common/input/invitation.ts';
 import { repo } from '../harness/cluster/programs.ts';
@@ -121,7 +122,7 @@ describeBehindNat('a shared cluster', () => {
     await closed.ended;
 
     const link = await hana.share(`${flags} --keep kept`);
-    expect(open()).toEqual([20_000, 20_003, 20_303, 20_304].map((port) => `0.0.0.0:${port}`));
+    expect(open()).toEqual([20_000, 20_003, 20_303, 20_304].map((port) => `${hana.host.address}:${port}`));
     const invitation = readInvitation(link);
     const failure = (change: object, status = 3): Promise<string> =>
       ivan.run(
@@ -134,17 +135,20 @@ describeBehindNat('a shared cluster', () => {
     expect(await failure({ secret: '00'.repeat(12) }, 4)).toContain('the secret is at fault');
     hana.host.run(`nft 'table ip wall { chain in { type filter hook input priority 0; tcp dport 20303 drop; }; }'`);
     expect(await failure({})).toContain('a firewall must let TCP port 20303 through');
+    hana.host.run('nft flush table ip wall', `nft 'add rule ip wall in iifname "wan" tcp dport { 20000, 20003 } drop'`);
+    expect(await ivan.run(`runnel join ${link} --alias ivan`, 3)).toContain('a firewall must let TCP port 2000');
     hana.host.run('nft delete table ip wall');
     expect(await ivan.run(`runnel join ${link.slice(0, -5)}`, 2)).toContain('the link is cut off');
     expect(readdirSync(ivan.home)).toEqual([]);
 
-    const interrupted = ivan.start(`exec runnel join ${link} --alias ivan`);
+    await ivan.run('echo correct horse > passphrase');
+    const seedFlags = '--passphrase-file passphrase --words-out words';
+    const interrupted = ivan.start(`exec runnel join ${link} --alias ivan ${seedFlags}`);
     await expect.poll(interrupted.text, { ...PATIENCE, interval: 10 }).toContain('of play money');
     await ivan.run('pkill -KILL -f "runnel joi[n]"');
     await ivan.run(`runnel join "<${link.slice(0, 40)}\n> ${link.slice(40)}>"`);
-    await ivan.run('runnel stop');
-    await expect.poll(() => readdirSync(join(ivan.home, '.runnel')), PATIENCE).not.toContain('api.json');
-    await ivan.run('runnel join');
+    await ivan.run('runnel stop; runnel join; test -s words');
+    expect(seedFileState(join(ivan.home, '.runnel'))).toBe('encrypted');
     expect((await ivan.json('runnel channels')).channels).toHaveLength(1);
     expect(Number((await ivan.json('runnel balance')).onchain.confirmedSat)).toBeLessThan(4_000_000);
     expect(await hana.run('runnel cluster warp 1d', 1)).toContain('a cluster with guests cannot do that');
@@ -156,6 +160,24 @@ describeBehindNat('a shared cluster', () => {
     await expect.poll(open, PATIENCE).toEqual([]);
     expect(await hana.share('--keep kept --base-port 20000')).toBe(link);
     await vi.waitFor(() => hana.run('kept/bin/alice keysend ivan 1000'), SLOWLY);
+
+    const [{ alias: peer }] = (await ivan.json('runnel channels')).channels;
+    await hana.run(`runnel cluster stop ${peer}`);
+    expect(await ivan.run('runnel join')).toContain('the node needs another channel');
+    await ivan.run(`runnel keysend ${peer === 'bob' ? 'alice' : 'bob'} 1000`);
+  });
+
+  it('keeps its cut links under a host name, and plays a lesson while a guest is offline', async () => {
+    const network = await Internet.create(NETWORK);
+    const hana = new Machine(await network.server(), bin);
+    // The resolver turns this name into the machine's address, without any name service.
+    const name = `0x0a.7.0.${hana.host.address.split('.')[3]}`;
+    await hana.run(`runnel join ${await hana.share(`${name} --nodes 3 --payments 0 --keep kept`)}; runnel stop`);
+    await hana.run('runnel cluster cut alice bob');
+    await sleep(20_000);
+    const { peers } = await hana.json('kept/bin/alice peers');
+    expect(peers).toContainEqual(expect.objectContaining({ alias: 'bob', connected: false }));
+    await hana.run('runnel cluster mend alice bob; runnel cluster lesson payment --step-seconds 0');
   });
 
   it('takes 30 guests at once, and each pays another', async () => {

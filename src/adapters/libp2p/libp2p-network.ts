@@ -69,6 +69,8 @@ class Libp2pNetwork implements Network {
   readonly #lookups: LookupRate;
   /** Limits the dials of `canDial` that fail. A token that may only read can cause them. */
   readonly #vainDials: RateLimiter;
+  /** The entry points that are being dialled. */
+  readonly #entering = new Set<string>();
   #running: Running | undefined;
   #started = false;
   #syncStreams = 0;
@@ -327,9 +329,8 @@ class Libp2pNetwork implements Network {
 
   #upkeep(running: Running): void {
     const { node, links } = running;
-    const { bootstrap = [], entryPoints, relay } = this.#options;
-    for (const peer of [...bootstrap, ...(entryPoints?.() ?? [])]) this.#dialNamed(running, peer, true);
-    for (const peer of relay?.via ?? []) this.#dialNamed(running, peer, false);
+    for (const peer of this.#named) this.#dialNamed(running, peer);
+    for (const peer of this.#options.entryPoints?.() ?? []) void this.#dialEntryPoint(running, peer);
     for (const { remotePeer } of links.connections()) void restoreGossip(node, remotePeer);
     this.#tasks.after(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
   }
@@ -340,13 +341,37 @@ class Libp2pNetwork implements Network {
   }
 
   /** A bootstrap peer gets a link, since the graph is synced only over links. A relay needs just a connection. */
-  #dialNamed(running: Running, { nodeId, address }: KnownPeer, isBootstrap: boolean): void {
+  #dialNamed(running: Running, peer: KnownPeer): void {
+    const { nodeId, address } = peer;
     if (nodeId === this.nodeId || this.#misbehavingPeers.isRefused(nodeId)) return;
-    const needsLink = isBootstrap && running.handlers.mayLink?.(nodeId) !== false;
+    const needsLink = this.#options.bootstrap?.includes(peer) === true && running.handlers.mayLink?.(nodeId) !== false;
     const dial = (signal: AbortSignal): Promise<Connection> => this.#dial(running, nodeId, address, signal);
     (needsLink ? this.connect(nodeId, address) : this.#inTime(dial)).catch(() => {
       // The next round tries again.
     });
+  }
+
+  /**
+   * Dials beneath libp2p's queue, which joins all dials to one peer. Otherwise an invitation could name a channel peer at
+   * a silent address, and the dials to its true address would wait behind that one.
+   */
+  async #dialEntryPoint({ node, links, handlers }: Running, { nodeId, address }: KnownPeer): Promise<void> {
+    const key = `${nodeId}@${address}`;
+    const isUnwanted =
+      nodeId === this.nodeId || this.#misbehavingPeers.isRefused(nodeId) || handlers.mayLink?.(nodeId) === false;
+    if (isUnwanted || links.connection(nodeId) !== undefined || this.#entering.has(key)) return;
+    this.#entering.add(key);
+    try {
+      const peerId = peerIdOf(nodeId);
+      const target = addressOf(peerId, address).encapsulate(`/p2p/${peerId.toString()}`);
+      if (node.getConnections(peerId).length === 0)
+        await this.#inTime((signal) => node.services.transports.dial(target, { signal }));
+      await this.connect(nodeId);
+    } catch {
+      // The next round tries again.
+    } finally {
+      this.#entering.delete(key);
+    }
   }
 
   /** Reports where a peer that dialled us can be dialled itself, once the peer has a link and has said so. */

@@ -3,7 +3,6 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { z } from 'zod';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
-import { dialable } from './dialable.ts';
 
 /** The file is read at this interval while a direct connection stands, and at each dial. */
 export const DETOURS_POLL_MS = 100;
@@ -21,19 +20,20 @@ export type DetoursFile = z.output<typeof fileSchema>;
  */
 export class Detours {
   readonly #path: string;
+  readonly #ownHosts: readonly string[];
   /** The direct connections to this machine, with their ports. */
   readonly #direct = new Map<Socket, number>();
   #poll: NodeJS.Timeout | undefined;
 
-  constructor(path: string) {
+  /** `ownHosts` are the other names of this machine, which the nodes of a shared cluster announce. */
+  constructor(path: string, ownHosts: readonly string[] = []) {
     this.#path = path;
+    this.#ownHosts = ownHosts;
   }
 
   /** Returns a socket to an address. `open` connects to the host and port that it is given. */
   async dial(host: string, port: number, open: (host: string, port: number) => Promise<Socket>): Promise<Socket> {
-    // The nodes of a shared cluster also announce the machine's address in its network.
-    if (host !== 'localhost' && !isThisMachine(host) && !dialable(`0.0.0.0:${port}`).includes(`${host}:${port}`))
-      return open(host, port);
+    if (host !== 'localhost' && !isThisMachine(host) && !this.#ownHosts.includes(host)) return open(host, port);
     const file = this.#read();
     if (file?.ports.includes(port) !== true) return this.#watched(await open(host, port), port);
     const socket = await open('127.0.0.1', file.proxyPort);

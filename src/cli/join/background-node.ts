@@ -1,10 +1,10 @@
-/** Starts the daemon of a data folder in the background, unless it runs. */
-import { spawn, type ChildProcess } from 'node:child_process';
+/** Finds the running daemon of a data folder, or starts one in the background. */
+import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { lockHolder } from '../../adapters/files/lock.ts';
 import { seedFileState } from '../../adapters/files/seed-file.ts';
-import { ConnectionError } from '../../api/errors.ts';
+import { ApiError } from '../../api/errors.ts';
 import type { Config } from '../../daemon/config/config.ts';
 import { programPath } from '../../devnet/cluster/programs.ts';
 import { createClient, findApi, type Client, type Output } from '../../sdk/client/client.ts';
@@ -19,53 +19,52 @@ export interface Answering {
   readonly info: Output<'getinfo'>;
 }
 
-export const isRunning = (dataDir: string): boolean => lockHolder(dataDir) !== undefined;
+const isRunning = (dataDir: string): boolean => lockHolder(dataDir) !== undefined;
 
-/** Resolves once the node's API answers. The node may still be reading the chain then. Throws `NotDoneError`. */
-export async function answeringNode(config: Config, surroundings: Surroundings, steps: Steps): Promise<Answering> {
-  const { dataDir } = config;
-  const started = isRunning(dataDir) ? undefined : await start(config, surroundings);
-  const found = Promise.withResolvers<Answering>();
-  await steps.until(async () => {
-    started?.assertRunning();
-    // Until the daemon has the lock, the address in the folder is that of a daemon which was killed.
-    const api = isRunning(dataDir) ? findApi(dataDir) : undefined;
-    try {
-      const client = api && createClient(api);
-      if (client !== undefined) return void found.resolve({ client, info: await client.getinfo() });
-    } catch (error) {
-      if (!(error instanceof ConnectionError)) throw error;
-    }
-    return 'waiting for the node to start';
+/** Waits for a daemon that is starting or stopping. The node may still be reading the chain when its API answers. */
+export async function runningNode(dataDir: string, steps: Steps): Promise<Answering | undefined> {
+  const { node } = await steps.until<{ readonly node?: Answering }>(async () => {
+    if (!isRunning(dataDir)) return {};
+    const node = await answering(dataDir);
+    return node === undefined ? 'waiting for the node, which is starting or stopping' : { node };
   });
-  return found.promise;
+  return node;
 }
 
-async function start(config: Config, { environment, askSecret }: Surroundings): Promise<{ assertRunning(): void }> {
-  const { dataDir } = config;
+/** Resolves once the API answers. Throws `NotDoneError` if the daemon ends before that. */
+export async function startNode(config: Config, surroundings: Surroundings, steps: Steps): Promise<Answering> {
+  const { dataDir, passphraseFile } = config;
   const isLocked = config.passphrase === undefined && seedFileState(dataDir) === 'encrypted';
-  const passphrase = isLocked ? await askSecret?.('Passphrase of the seed, to start the node: ') : undefined;
+  const passphrase = isLocked ? await surroundings.askSecret?.('Passphrase of the seed: ') : undefined;
+  const flags = ['--datadir', dataDir, ...(passphraseFile === undefined ? [] : ['--passphrase-file', passphraseFile])];
   const path = join(dataDir, LOG_FILE);
   const log = openSync(path, 'a', 0o600);
   const { size } = fstatSync(log);
-  const child: ChildProcess = spawn(process.execPath, [programPath('runneld'), '--datadir', dataDir], {
+  const daemon = spawn(process.execPath, [programPath('runneld'), ...flags], {
     detached: true,
     windowsHide: true,
     stdio: ['ignore', log, log],
-    env: { ...environment, ...(passphrase !== undefined && { RUNNEL_PASSPHRASE: passphrase }) },
+    env: { ...surroundings.environment, ...(passphrase !== undefined && { RUNNEL_PASSPHRASE: passphrase }) },
   });
-  child.unref();
+  daemon.unref();
   closeSync(log);
-  return {
-    assertRunning() {
-      if (child.exitCode === null && child.signalCode === null) return;
-      const last = readFileSync(path).subarray(size).toString().trimEnd().split('\n').slice(-5).join('\n');
-      throw new NotDoneError(
-        exitStatus.failed,
-        'node_failed',
-        `the node did not start:\n${last}`,
-        `its log is ${path}`,
-      );
-    },
-  };
+  return steps.until(async () => {
+    if (daemon.exitCode === null && daemon.signalCode === null)
+      return (await answering(dataDir)) ?? 'starting the node';
+    const last = readFileSync(path).subarray(size).toString().trimEnd().split('\n').slice(-5).join('\n');
+    throw new NotDoneError(exitStatus.failed, 'node_failed', `the node did not start:\n${last}`, `its log is ${path}`);
+  });
+}
+
+async function answering(dataDir: string): Promise<Answering | undefined> {
+  // Without the lock, the address in the folder is that of a daemon which was killed.
+  const api = isRunning(dataDir) ? findApi(dataDir) : undefined;
+  if (api === undefined) return undefined;
+  const client = createClient(api);
+  try {
+    return { client, info: await client.getinfo() };
+  } catch (error) {
+    if (error instanceof ApiError && error.kind === 'unavailable') return undefined;
+    throw error;
+  }
 }

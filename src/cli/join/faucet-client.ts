@@ -8,9 +8,10 @@ import type { ClusterAccess } from '../../common/input/invitation.ts';
 import {
   MAX_BODY_BYTES,
   fundsOutput,
+  nameOutput,
   welcomeOutput,
   type fundsInput,
-  type welcomeInput,
+  type nameInput,
 } from '../../devnet/cluster/sharing/contract.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { reachOf, unreachable } from './reach.ts';
@@ -27,7 +28,7 @@ export class FaucetClient {
   }
 
   /** Also checks the address, the ports and the secret. Throws `NotDoneError`. */
-  async welcome(input: z.input<typeof welcomeInput>): Promise<z.output<typeof welcomeOutput>> {
+  async welcome(): Promise<z.output<typeof welcomeOutput>> {
     const { host, faucetPort, chainPort } = this.#access;
     const [faucet, chain] = await Promise.all([
       reachOf(this.#dialer, { host, port: faucetPort }),
@@ -35,12 +36,19 @@ export class FaucetClient {
     ]);
     if (faucet !== 'open') throw unreachable("the cluster's faucet", { host, port: faucetPort }, faucet, [chain]);
     if (chain !== 'open') throw unreachable("the cluster's chain", { host, port: chainPort }, chain, [faucet]);
-    return this.#call('/welcome', input, welcomeOutput);
+    return this.#call('/welcome', {}, welcomeOutput);
   }
 
-  /** Throws `NotDoneError`, with the code `cluster_busy` if a later call may succeed. */
-  funds(input: z.input<typeof fundsInput>): Promise<z.output<typeof fundsOutput>> {
-    return this.#call('/funds', input, fundsOutput);
+  name(input: z.input<typeof nameInput>): Promise<z.output<typeof nameOutput>> {
+    return this.#call('/name', input, nameOutput);
+  }
+
+  /** Resolves with undefined if a later call may succeed. The faucet has answered before, so silence counts as that. */
+  async funds(input: z.input<typeof fundsInput>): Promise<z.output<typeof fundsOutput> | undefined> {
+    return this.#call('/funds', input, fundsOutput).catch((error: unknown) => {
+      if (error instanceof NotDoneError && ['cluster_busy', 'wrong_port'].includes(error.code)) return undefined;
+      throw error;
+    });
   }
 
   async #call<Schema extends z.ZodType>(path: string, input: object, schema: Schema): Promise<z.output<Schema>> {

@@ -25,6 +25,8 @@ export async function runInvite(call: LocalRun): Promise<void> {
   const { dataDir, isElsewhere, surroundings, options } = call;
   const client = createClient(await call.findNode());
   const [info, { peers }] = await Promise.all([client.getinfo(), client.peers()]);
+  if (info.startup !== undefined)
+    throw new NotDoneError(exitStatus.failed, 'starting', `the node ${info.startup}`, 'try again once it is up');
   const config = isElsewhere ? undefined : loadConfig({ dataDir, environment: surroundings.environment }).config;
   const folder = clusterRestartOf(dataDir) === undefined ? dataDir : dirname(dataDir);
   const cluster = isElsewhere || info.network !== 'regtest' ? undefined : savedInvitation(folder)?.cluster;
@@ -68,9 +70,7 @@ export function entryPointsOf(
 ): EntryPoint[] {
   const usable = (all: readonly EntryPoint[]): EntryPoint[] =>
     all
-      .filter(
-        (each) => isEntryPoint(each) && !isThisMachine(hostIn(each.address)) && !each.address.includes('/p2p-circuit'),
-      )
+      .filter((each) => isEntryPoint(each) && !isThisMachine(hostIn(each.address)))
       .toSorted((a, b) => Number(isNeighbour(hostIn(a.address))) - Number(isNeighbour(hostIn(b.address))));
   const own = usable(addresses.map((address) => ({ nodeId, address })));
   const dialled = peers.filter(

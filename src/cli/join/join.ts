@@ -1,15 +1,14 @@
 /** Runs `runnel join`. It changes nothing before it has checked the link against the data folder. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeId } from '../../../protocols/units.ts';
-import { toSatFloor } from '../../../protocols/units.ts';
+import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { shellWord } from '../../adapters/process/shell.ts';
-import type { Dialer } from '../../adapters/tcp/dialer.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { MAX_ENTRY_POINTS, readInvitation, type EntryPoint, type Invitation } from '../../common/input/invitation.ts';
+import { readInvitation, type ClusterAccess, type EntryPoint, type Invitation } from '../../common/input/invitation.ts';
 import { counted, json, list } from '../../common/text.ts';
-import { CONFIG_FILE, type Config } from '../../daemon/config/config.ts';
-import { addEntryPoints } from '../../daemon/entry-points.ts';
+import type { Config } from '../../daemon/config/config.ts';
+import { readEntryPoints, writeEntryPoints } from '../../daemon/entry-points.ts';
 import { fileOfNode } from '../../daemon/make-node.ts';
 import { dialerOf } from '../../daemon/tor.ts';
 import { numberedName } from '../../devnet/cluster/sharing/contract.ts';
@@ -19,57 +18,97 @@ import { initNode } from '../init/init.ts';
 import { joinVerb } from '../local/invitation-verbs.ts';
 import type { LocalRun } from '../local/local-verbs.ts';
 import { isPlainAlias } from '../render/names.ts';
-import { LOG_FILE, answeringNode, isRunning } from './background-node.ts';
-import { assertSameChain, configFor, isConfigured, isUnused, makeGuest, wantedAlias } from './data-folder.ts';
+import { LOG_FILE, runningNode, startNode, type Answering } from './background-node.ts';
+import { assertMayJoin, configFor, isConfigured, isUnused, makeGuest, wantedAlias } from './data-folder.ts';
 import { FaucetClient } from './faucet-client.ts';
-import { getPlayMoney, lastingChannels, openFirstChannel, usableChannel, type Channel } from './first-channel.ts';
-import { reachOf, targetOf, unreachable } from './reach.ts';
+import { getPlayMoney, usableChannel, type Channel } from './first-channel.ts';
+import { noEntryPoint, openEntryPoints } from './reach.ts';
 import { saveInvitation, savedInvitation } from './saved-link.ts';
 import { Steps } from './steps.ts';
 
 /** A running node reads its entry points every ten seconds, and a dial may take thirty. */
 const CONNECT_MS = 45_000;
 
+/** What `join` knows once it has checked the link against the data folder. */
+interface Joining {
+  readonly call: LocalRun;
+  readonly invitation: Invitation;
+  readonly config: Config;
+  /** Undefined if the node is still to be made. */
+  readonly node: Answering | undefined;
+  readonly steps: Steps;
+}
+
 export async function runJoin(call: LocalRun): Promise<void> {
   const { dataDir, surroundings } = call;
   const invitation = invitationOf(call);
   const steps = new Steps(surroundings, call.json);
-  const planned = configFor(call, invitation);
-  await assertMayJoin(call, planned, invitation, steps);
-  const isNew = fileOfNode(dataDir) === undefined;
-  // A node that may have channels must run, even if nobody answers at the link's addresses.
-  if (!isNew) await answeringNode(planned, surroundings, steps);
+  const config = configFor(call, invitation);
+  const running = await runningNode(dataDir, steps);
+  assertMayJoin(config, invitation, running?.info);
+  // A guest may have channels, so it must run even if nobody answers at the link's addresses.
+  const node =
+    running ?? (fileOfNode(dataDir) === undefined ? undefined : await startNode(config, surroundings, steps));
+  const joining = { call, invitation, config, node, steps };
+  await (invitation.cluster === undefined ? joinMesh(joining) : joinCluster(joining, invitation.cluster));
+}
 
-  const dialer = dialerOf(planned);
-  const faucet = invitation.cluster && new FaucetClient(invitation.cluster, dialer);
-  const name = faucet && isUnused(dataDir) ? wantedAlias(call, planned) : undefined;
-  const welcome = await faucet?.welcome({ name });
-  const offered = [...(welcome?.entryPoints ?? []), ...invitation.entryPoints];
-  const entryPoints = await reachable(dialer, offered, isNew || faucet === undefined);
-  steps.done(`reached ${counted(entryPoints.length, 'entry point')} on ${invitation.network}`);
+async function joinCluster(joining: Joining, cluster: ClusterAccess): Promise<void> {
+  const { call, invitation, config, node, steps } = joining;
+  const name = isUnused(call.dataDir) ? wantedAlias(call, config) : undefined;
+  const dialer = dialerOf(config);
+  const faucet = new FaucetClient(cluster, dialer);
+  const offered = [...(await faucet.welcome()).entryPoints, ...invitation.entryPoints];
+  const open = await openEntryPoints(dialer, offered, cluster.host);
+  // An existing guest's channel peers may be running, although no entry point is.
+  if (open instanceof NotDoneError && node === undefined) throw open;
+  const entryPoints = open instanceof NotDoneError ? [] : open;
+  steps.done(`reached the cluster at ${cluster.host}`);
+  if (name !== undefined) {
+    const alias = numberedName(name, (await faucet.name({ name })).nth);
+    await makeGuest(call, config, cluster, alias);
+    steps.done(`made the node ${alias} in ${call.dataDir}${alias === name ? '' : `, since the name ${name} is taken`}`);
+  }
+  const { client, info } = await runWith(joining, entryPoints);
+  await getPlayMoney(client, faucet, steps);
+  const others = entryPoints.filter(({ nodeId }) => nodeId !== info.nodeId);
+  await report(call, client, await usableChannel(client, () => connected(client, others, steps), steps));
+}
 
-  if (invitation.cluster !== undefined && name !== undefined) {
-    const alias = numberedName(name, welcome?.nth ?? 1);
-    await makeGuest(call, planned, invitation.cluster, alias);
-    steps.done(`made the node ${alias} in ${dataDir}${alias === name ? '' : `, since the name ${name} is taken`}`);
-  } else if (isNew && invitation.network !== 'regtest') await makeByInit(call, invitation);
+async function joinMesh(joining: Joining): Promise<void> {
+  const { call, invitation, config, node, steps } = joining;
+  // Flags may have given the daemon other settings for Tor than this process reads, so only the daemon dials then.
+  const entryPoints =
+    node?.info.tor === undefined
+      ? await openEntryPoints(dialerOf(config), invitation.entryPoints)
+      : invitation.entryPoints;
+  if (entryPoints instanceof NotDoneError) throw entryPoints;
+  if (node === undefined && invitation.network !== 'regtest') await makeByInit(call, invitation);
+  const before = readEntryPoints(call.dataDir);
+  const { client, info } = await runWith(joining, entryPoints);
+  const others = entryPoints.filter(({ nodeId }) => nodeId !== info.nodeId);
+  const { length } = await connected(client, others, steps).catch((error: unknown) => {
+    writeEntryPoints(call.dataDir, before);
+    throw error;
+  });
+  steps.done(`connected to ${counted(length, 'entry point')} on ${invitation.network}`);
+  await report(call, client, undefined);
+}
+
+/** Stores the link and its entry points, starts a new node, and resolves once the node has read the chain. */
+async function runWith({ call, invitation, node, steps }: Joining, added: readonly EntryPoint[]): Promise<Answering> {
+  const { dataDir, surroundings } = call;
   saveInvitation(dataDir, invitation);
-  addEntryPoints(dataDir, entryPoints);
-
-  const { client, info } = await answeringNode(configFor(call, invitation), surroundings, steps);
-  await steps.until(async () => {
-    const { startup, syncedToChain, blockHeight } = await client.getinfo();
-    return startup === undefined && syncedToChain ? undefined : `the node ${startup ?? `is at block ${blockHeight}`}`;
+  writeEntryPoints(dataDir, [...added, ...readEntryPoints(dataDir)]);
+  const { client } = node ?? (await startNode(configFor(call, invitation), surroundings, steps));
+  const info = await steps.until(async () => {
+    const now = await client.getinfo();
+    return now.startup === undefined && now.syncedToChain
+      ? now
+      : `the node ${now.startup ?? `is at block ${now.blockHeight}`}`;
   });
   steps.done('the node is running, and has read the chain');
-  const ids = entryPoints.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== info.nodeId);
-  if (faucet === undefined) {
-    await connected(client, ids, steps);
-    return report(call, client, undefined);
-  }
-  await getPlayMoney(client, faucet, steps);
-  if ((await lastingChannels(client)).length === 0) await openFirstChannel(client, await connected(client, ids, steps));
-  await report(call, client, await usableChannel(client, info.nodeId, steps));
+  return { client, info };
 }
 
 function invitationOf({ args, dataDir, isElsewhere }: LocalRun): Invitation {
@@ -87,71 +126,27 @@ function invitationOf({ args, dataDir, isElsewhere }: LocalRun): Invitation {
   }
 }
 
-async function assertMayJoin(call: LocalRun, config: Config, invitation: Invitation, steps: Steps): Promise<void> {
-  const { dataDir, surroundings } = call;
-  const { network, cluster } = invitation;
-  const refusal = (message: string, hint: string): NotDoneError =>
-    new NotDoneError(exitStatus.failed, 'needs_node', message, hint);
-  if (isRunning(dataDir))
-    return assertSameChain(config, invitation, (await answeringNode(config, surroundings, steps)).info.network);
-  if (isUnused(dataDir) && cluster === undefined && (network === 'regtest' || network === 'custom signet'))
-    throw refusal(
-      `the link is for ${network}, and does not say where that chain is`,
-      'make a node on the same chain with `runnel init`, and then run `runnel join` again',
-    );
-  if (!isUnused(dataDir) && !isConfigured(dataDir))
-    throw refusal(
-      `the node in ${dataDir} is not running, and has no ${CONFIG_FILE} to start it by`,
-      'start it as you usually do, or name an empty folder with --datadir or RUNNEL_DIR',
-    );
-  assertSameChain(config, invitation);
-}
-
-/** Returns the first few entry points whose ports are open. With `isNeeded`, throws `NotDoneError` if there are none. */
-async function reachable(dialer: Dialer, offered: readonly EntryPoint[], isNeeded: boolean): Promise<EntryPoint[]> {
-  const tried = [...new Map(offered.map((each) => [`${each.nodeId}@${each.address}`, each])).values()].map((each) => {
-    const target = targetOf(each.address);
-    return { entryPoint: each, target, reach: reachOf(dialer, target) };
-  });
-  const open: EntryPoint[] = [];
-  for (const { entryPoint, reach } of tried)
-    if (open.length < MAX_ENTRY_POINTS && (await reach) === 'open') open.push(entryPoint);
-  const [first] = tried;
-  if (open.length > 0 || !isNeeded) return open;
-  if (first === undefined) throw noEntryPoint();
-  const others = await Promise.all(
-    tried.filter(({ target }) => target.host === first.target.host).map(({ reach }) => reach),
-  );
-  throw unreachable('the node', first.target, await first.reach, others);
-}
-
-const noEntryPoint = (): NotDoneError =>
-  new NotDoneError(
-    exitStatus.unreachable,
-    'no_entry_point',
-    'no other node of the mesh is running',
-    'ask whoever sent the link to start one',
-  );
-
 async function makeByInit(call: LocalRun, { network }: Invitation): Promise<void> {
   const options = isConfigured(call.dataDir) ? call.options : { ...call.options, network };
   if (!call.json && network === 'main') call.surroundings.err('This link is for mainnet, whose money is real.\n');
-  const { facts } = await initNode({ ...call, options });
+  const { facts } = await initNode({ ...call, options }).catch((error: unknown) => {
+    if (!(error instanceof UsageError)) throw error;
+    throw new UsageError(error.message, 'runnel join <link> --passphrase-file passphrase.txt --words-out words.txt');
+  });
   if (!call.json) call.surroundings.err(`\n${facts}\n\n`);
 }
 
-/** Resolves with those of the entry points that are connected, in their order, once there is one. */
-async function connected(client: Client, ids: readonly NodeId[], steps: Steps): Promise<NodeId[]> {
-  if (ids.length === 0) throw noEntryPoint();
-  let found: NodeId[] = [];
-  await steps.attempt(async () => {
-    const { peers } = await client.peers();
-    found = ids.filter((id) => peers.some((peer) => peer.nodeId === id && peer.connected));
-    return found.length > 0 ? undefined : 'connecting to the entry points';
+/** Resolves with the ids of the entry points that are connected, in their order, once there is one. */
+async function connected(client: Client, entryPoints: readonly EntryPoint[], steps: Steps): Promise<NodeId[]> {
+  if (entryPoints.length === 0) throw noEntryPoint();
+  const found = await steps.attempt(async () => {
+    const up = new Set((await client.peers()).peers.filter((peer) => peer.connected).map(({ nodeId }) => nodeId));
+    const ids = [...new Set(entryPoints.map(({ nodeId }) => nodeId))].filter((nodeId) => up.has(nodeId));
+    return ids.length > 0 ? ids : 'connecting to the entry points';
   }, CONNECT_MS);
-  if (found.length > 0) return found;
-  const message = 'the address is at fault: another node or program answers at each entry point';
-  throw new NotDoneError(exitStatus.unreachable, 'wrong_address', message, 'ask for a new link');
+  if (typeof found !== 'string') return found;
+  const message = 'the address is at fault: no entry point has answered as the node that the link names';
+  throw new NotDoneError(exitStatus.unreachable, 'wrong_address', message, 'try again, or ask for a new link');
 }
 
 async function report(call: LocalRun, client: Client, channel: Channel | undefined): Promise<void> {
@@ -166,7 +161,7 @@ async function report(call: LocalRun, client: Client, channel: Channel | undefin
     'node id': nodeId,
     'can send': channel && formatSat(toSatFloor(channel.spendableMsat)),
     'can receive': channel && formatSat(toSatFloor(channel.receivableMsat)),
-    log: join(dataDir, LOG_FILE),
+    log: existsSync(join(dataDir, LOG_FILE)) ? join(dataDir, LOG_FILE) : undefined,
   });
   const payee = channel?.alias !== undefined && isPlainAlias(channel.alias) ? channel.alias : channel?.nodeId;
   const next: Readonly<Record<string, string>> = {
@@ -178,7 +173,7 @@ async function report(call: LocalRun, client: Client, channel: Channel | undefin
           'pay <an invoice>': "pays somebody's invoice",
         }),
     'dashboard --open': 'shows the mesh',
-    stop: 'stops the node, and `join` starts it again',
+    stop: `stops the node, and \`${channel === undefined ? 'runneld' : 'runnel join'}\` starts it again`,
   };
   const runnel = `  runnel${namedDataDir === undefined ? '' : ` --datadir ${shellWord(namedDataDir)}`}`;
   const commands = list(

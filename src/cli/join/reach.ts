@@ -1,12 +1,13 @@
 /** Tries the addresses of an invitation, and says whether an address or a port is at fault. */
 import type { Dialer, Target } from '../../adapters/tcp/dialer.ts';
+import { MAX_ENTRY_POINTS, type EntryPoint } from '../../common/input/invitation.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 
 const DIAL_MS = 5_000;
 
 /** `refused` shows that a machine has the address. `silent` may also be a firewall. */
-export type Reach = 'open' | 'refused' | 'silent' | 'unknown name';
+export type Reach = 'open' | 'refused' | 'silent' | 'unknown name' | { readonly torProblem: string };
 
 export async function reachOf(dialer: Dialer, target: Target): Promise<Reach> {
   try {
@@ -14,16 +15,45 @@ export async function reachOf(dialer: Dialer, target: Target): Promise<Reach> {
     return 'open';
   } catch (error) {
     const text = messageOf(error);
+    if (dialer.needsTor(target.host)) return { torProblem: text };
     if (/ENOTFOUND|EAI_AGAIN/.test(text)) return 'unknown name';
-    return /ECONNREFUSED|nothing listens/.test(text) ? 'refused' : 'silent';
+    return text.includes('ECONNREFUSED') ? 'refused' : 'silent';
   }
 }
 
-/** Returns where a multiaddr is dialled first: at the node, or at its relay. */
-export function targetOf(multiaddr: string): Target {
+/**
+ * Returns the first few entry points whose ports are open, or the error that says why there are none. `answeringHost`
+ * is known to have an open port.
+ */
+export async function openEntryPoints(
+  dialer: Dialer,
+  offered: readonly EntryPoint[],
+  answeringHost?: string,
+): Promise<EntryPoint[] | NotDoneError> {
+  const tried = [...new Map(offered.map((each) => [`${each.nodeId}@${each.address}`, each])).values()].map((each) => {
+    const target = targetOf(each.address);
+    return { entryPoint: each, target, reach: reachOf(dialer, target) };
+  });
+  const open: EntryPoint[] = [];
+  for (const { entryPoint, reach } of tried)
+    if (open.length < MAX_ENTRY_POINTS && (await reach) === 'open') open.push(entryPoint);
+  const [first] = tried;
+  if (open.length > 0) return open;
+  if (first === undefined) return noEntryPoint();
+  const { host } = first.target;
+  const others = await Promise.all(tried.filter(({ target }) => target.host === host).map(({ reach }) => reach));
+  return unreachable('the node', first.target, await first.reach, host === answeringHost ? ['open'] : others);
+}
+
+function targetOf(multiaddr: string): Target {
   const [, kind, host = '', , port] = multiaddr.split('/');
   const [onion, onionPort] = host.split(':');
   return kind === 'onion3' ? { host: `${onion}.onion`, port: Number(onionPort) } : { host, port: Number(port) };
+}
+
+export function noEntryPoint(): NotDoneError {
+  const [message, hint] = ['no other node of the mesh is running', 'ask whoever sent the link to start one'];
+  return new NotDoneError(exitStatus.unreachable, 'no_entry_point', message, hint);
 }
 
 /** Explains why a port is not open. `others` are the results for other ports of the same host. */
@@ -33,6 +63,7 @@ export function unreachable(
   reach: Reach,
   others: readonly Reach[],
 ): NotDoneError {
+  if (typeof reach === 'object') return new NotDoneError(exitStatus.unreachable, 'tor_failed', reach.torProblem);
   const error = (fault: 'address' | 'port', message: string, hint: string): NotDoneError =>
     new NotDoneError(exitStatus.unreachable, `wrong_${fault}`, `the ${fault} is at fault: ${message}`, hint);
   if (reach === 'unknown name')

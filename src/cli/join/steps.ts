@@ -10,6 +10,9 @@ const LAST_POLL_MS = 500;
 /** A step may take any time while it advances, as a first sync of headers does. */
 const STALL_MS = 180_000;
 
+/** Resolves with a step's result, or with a text that says what the step is waiting for. */
+type Probe<Result extends object> = () => Promise<Result | string>;
+
 export class Steps {
   readonly #err: Surroundings['err'];
   readonly #progress: Progress;
@@ -26,18 +29,16 @@ export class Steps {
     this.#err(`${seconds.padStart(6)} s  ${harmless(text)}\n`);
   }
 
-  /**
-   * Calls `probe` until it returns undefined, and shows what it returns until then. Resolves with the last such text if
-   * that stays the same for `stallMs`.
-   */
-  async attempt(probe: () => Promise<string | undefined>, stallMs: number): Promise<string | undefined> {
+  /** Calls `probe` until it has a result. Resolves with its text instead if that stays the same for `stallMs`. */
+  async attempt<Result extends object>(probe: Probe<Result>, stallMs: number): Promise<Result | string> {
     let [shown, sinceMs] = ['', performance.now()];
     try {
       for (let pauseMs = FIRST_POLL_MS; ; pauseMs = Math.min(1.1 * pauseMs, LAST_POLL_MS)) {
-        const missing = await probe();
-        if (missing !== undefined && missing !== shown) [shown, sinceMs] = [missing, performance.now()];
-        if (missing === undefined || performance.now() - sinceMs > stallMs) return missing;
-        this.#progress.show(`          ${missing} …`);
+        const result = await probe();
+        if (typeof result !== 'string') return result;
+        if (result !== shown) [shown, sinceMs] = [result, performance.now()];
+        if (performance.now() - sinceMs > stallMs) return result;
+        this.#progress.show(`          ${result} …`);
         await sleep(pauseMs);
       }
     } finally {
@@ -46,10 +47,10 @@ export class Steps {
   }
 
   /** Like `attempt`, but throws `NotDoneError` if the step stalls. */
-  async until(probe: () => Promise<string | undefined>): Promise<void> {
-    const missing = await this.attempt(probe, STALL_MS);
-    if (missing === undefined) return;
+  async until<Result extends object>(probe: Probe<Result>): Promise<Result> {
+    const result = await this.attempt(probe, STALL_MS);
+    if (typeof result !== 'string') return result;
     const hint = '`runnel doctor` checks the node, and `runnel join` continues';
-    throw new NotDoneError(exitStatus.failed, 'join_stalled', `no progress for three minutes: ${missing}`, hint);
+    throw new NotDoneError(exitStatus.failed, 'join_stalled', `no progress for three minutes: ${result}`, hint);
   }
 }

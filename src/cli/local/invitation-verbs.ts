@@ -10,9 +10,9 @@ export const joinVerb: LocalVerb = {
   words: 'join',
   summary: 'Join a mesh by its invitation link',
   description:
-    'It makes a light node if the data folder has none, starts the node in the background, and connects it to the ' +
+    'It makes a light node if the data folder has none, starts it in the background, and connects the node to the ' +
     "link's entry points. With the link of a shared cluster, it also gets play money, and opens a channel that can " +
-    'send and receive. Run it again to continue after an error, or to start the node again.\n\n' +
+    'send and receive. Run it again to continue after an error, or to start a guest of a cluster again.\n\n' +
     'With any other link it spends nothing. On signet and mainnet, it asks the questions of `runnel init`. A link ' +
     'never changes the settings of an existing node.',
   example: 'runnel join runnel:join1… --alias dana',

@@ -53,8 +53,8 @@ const HEADER_WORDS = 4;
 const CHECKSUM_WORDS = 6;
 const NODE_ID_BYTES = 33;
 const LINK = new RegExp(`(?:${SCHEME}(?://)?|^[^a-z0-9]*)${PREFIX}1([a-z0-9]*)`);
-/** A multiaddr begins with a host and its port. */
-const DIALLED = /^\/(?:(?:ip[46]|dns[46]?)\/[^/]+\/tcp\/|onion3\/\w+:)[1-9]\d{0,4}(?:\/|$)/;
+/** A host and its port, with or without WebSockets. An address at a relay is no entry point. */
+const DIALLED = /^\/(?:(?:ip[46]|dns[46]?)\/[^/]+\/tcp\/|onion3\/\w+:)[1-9]\d{0,4}(?:\/(?:wss?|tls\/ws))?$/;
 /** Line breaks, and what mail programs, chats and shells put at them. No link contains any of these. */
 const WRAPPING = /%0[ad]|%20|=20|[\s>=|\\\u2010-]/g;
 

@@ -16,3 +16,6 @@ export const isMultiaddr = (text: string): boolean => MULTIADDR.test(text);
 /** Returns the multiaddr of a TCP port at an IPv4 address or a host name. */
 export const multiaddrOf = (host: string, port: number): string =>
   `/${/^[0-9.]+$/.test(host) ? 'ip4' : 'dns4'}/${host}/tcp/${port}`;
+
+/** Returns the hosts to listen on, so that this machine's own programs reach a port at 127.0.0.1 too. */
+export const withLoopback = (host: string): string[] => [...new Set(host === '0.0.0.0' ? [host] : [host, '127.0.0.1'])];

@@ -28,8 +28,8 @@ export interface ChainOptions {
   readonly isShared?: boolean;
   /** The embedded chain answers Bitcoin's P2P protocol on this port. */
   readonly p2pPort?: number | undefined;
-  /** True if other machines may connect to `p2pPort`. */
-  readonly hasGuests?: boolean;
+  /** Other machines may connect to `p2pPort` at this address. */
+  readonly p2pShared?: string | undefined;
   /** The rules of the embedded chain's mempool. */
   readonly mempool?: MempoolKind | undefined;
 }
@@ -139,13 +139,13 @@ type Ports = Readonly<Record<'rpcPort' | 'zmqPort', number>>;
 const mockTimeS = (warpedSeconds: number): number => Math.floor(Date.now() / 1_000) + warpedSeconds;
 
 async function startEmbedded(launch: Launch, { rpcPort }: Ports): Promise<ChainProcess> {
-  const { kind, folder, logPath, p2pPort, hasGuests, mempool } = launch.options;
+  const { kind, folder, logPath, p2pPort, p2pShared, mempool } = launch.options;
   const portFile = join(folder, 'rpcport');
   // A process that was killed has left its file, although nobody answers.
   rmSync(portFile, { force: true });
   const args = ['--datadir', folder, '--rpcport', String(rpcPort)];
   if (p2pPort !== undefined) args.push('--p2p-port', String(p2pPort));
-  if (hasGuests === true) args.push('--p2p-shared');
+  if (p2pShared !== undefined) args.push('--p2p-shared', p2pShared);
   if (mempool !== undefined) args.push('--mempool', mempool);
   const process = launch.group.start({ name: 'chain', program: 'chain', args, logPath });
   await waitUntil('the chain answers', START_TIMEOUT_MS, () => {

@@ -104,7 +104,7 @@ export async function startCluster({
   const [p2pPort] = sharing === undefined ? await freePorts(1) : [sharing.share.chainPort];
   const chain = await ChainProcess.start(group, {
     p2pPort,
-    hasGuests: sharing !== undefined,
+    p2pShared: sharing?.listenHost,
     mempool,
     kind: chainFor(foreign, settings.chain),
     isShared: isMixed,
@@ -159,7 +159,7 @@ export async function startCluster({
     const gateway = standIns?.gatewayOf(given);
     if (standIns !== undefined && gateway === undefined) own.push('--given-graph-file', standIns.graphPath);
     const options = { ...optionsOf(name, ownPort), ...ports, implementation, gateway, alias, servesLnd, flags: own };
-    const node = await NodeProcess.start(group, { ...options, sharedAt: sharing?.host });
+    const node = await NodeProcess.start(group, { ...options, sharing });
     try {
       if (implementation === undefined) await tower?.watchFor(node);
       return announced(node);

@@ -1,6 +1,6 @@
 /** Runs a node of the cluster. */
 import { rmSync } from 'node:fs';
-import { isMultiaddr, multiaddrOf } from '../../common/input/peer-address.ts';
+import { isMultiaddr, multiaddrOf, withLoopback } from '../../common/input/peer-address.ts';
 import type { Client } from '../../sdk/client/client.ts';
 import type { Implementation } from './choices.ts';
 import { DaemonProcess, type ApiPlace, type DaemonOptions } from './daemon-process.ts';
@@ -10,6 +10,7 @@ import { readLndDetails, type LndDetails } from './lnd-api.ts';
 import { endRestore, restoreFlags } from './lost-database.ts';
 import type { NodeState } from './node-life.ts';
 import type { ProcessGroup } from './process.ts';
+import type { Sharing } from './sharing/sharing.ts';
 
 export interface NodeProcessOptions extends DaemonOptions {
   /** The port for connections from Lightning nodes. With 0, any free port is used. */
@@ -20,8 +21,7 @@ export interface NodeProcessOptions extends DaemonOptions {
   readonly alias?: string | undefined;
   /** True if the flags turn lnd's API on. */
   readonly servesLnd?: boolean;
-  /** The host at which the guests of a shared cluster reach this machine. */
-  readonly sharedAt?: string | undefined;
+  readonly sharing?: Pick<Sharing, 'host' | 'listenHost'> | undefined;
 }
 
 export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
@@ -38,7 +38,7 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
    */
   static async start(group: ProcessGroup, options: NodeProcessOptions): Promise<NodeProcess> {
     const { name, alias = name, port, lightningPort = 0, flags = [], implementation } = options;
-    const listen = [...meshFlags(port, options.sharedAt), '--lightning-listen', `127.0.0.1:${lightningPort}`];
+    const listen = [...meshFlags(port, options.sharing), '--lightning-listen', `127.0.0.1:${lightningPort}`];
     // The detours of an earlier run lead to a proxy that is gone.
     const detours = detoursPath(options.dataDir);
     rmSync(detours, { force: true });
@@ -150,9 +150,12 @@ export class NodeProcess extends DaemonProcess<NodeProcessOptions> {
 
 const addressOf = (port: number): string => multiaddrOf('127.0.0.1', port);
 
-function meshFlags(port: number, sharedAt: string | undefined): string[] {
-  if (sharedAt === undefined) return ['--listen', addressOf(port)];
-  const announced = `${multiaddrOf(sharedAt, port)},${addressOf(port)}`;
+function meshFlags(port: number, sharing: NodeProcessOptions['sharing']): string[] {
+  if (sharing === undefined) return ['--listen', addressOf(port)];
+  const at = (host: string): string =>
+    withLoopback(host)
+      .map((each) => multiaddrOf(each, port))
+      .join();
   // A guest as a relay would lead around the links that the cluster delays or cuts.
-  return ['--listen', multiaddrOf('0.0.0.0', port), '--announce', announced, '--shared-cluster', '--relay-count', '0'];
+  return ['--listen', at(sharing.listenHost), '--announce', at(sharing.host), '--shared-cluster', '--relay-count', '0'];
 }

@@ -123,12 +123,13 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       // The command line counts more than the shapes in the file.
       await shapeLinks(cluster, options);
     }
-    const links = { dashboard: dashboard?.link, invitation: sharing?.link };
+    const urls = { dashboard: dashboard?.link, invitation: sharing?.link };
     if (sharing !== undefined && dashboard !== undefined)
       closeFaucet = await openToGuests(sharing, cluster, dashboard.control, state);
-    if (saved !== undefined && !options.check && !options.given.has('payments')) {
-      // The mesh stays as it was saved.
-      if (options.json) process.stdout.write(`${json(links)}\n`);
+    // A saved mesh stays as it was, and the payments of guests would disturb the check of the balances.
+    const isInUse = saved !== undefined || (sharing?.share.guests.length ?? 0) > 0;
+    if (isInUse && !options.check && !options.given.has('payments')) {
+      if (options.json) process.stdout.write(`${json(urls)}\n`);
       hasFailed = false;
     } else if (guest === undefined) {
       const tried =
@@ -143,7 +144,7 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       const signed = options.check ? await withSigner(cluster, cheated, progress) : cheated;
       const report = options.check ? await withFailover(cluster, signed, settings, progress) : signed;
       hasFailed = report.problems.length > 0;
-      show(report, links, options, progress);
+      show(report, urls, options, progress);
     } else {
       visit = await guest.open(cluster, state, dashboard);
       hasFailed = false;
@@ -315,9 +316,9 @@ async function withFailover(cluster: Cluster, report: Report, { seed }: Settings
   return { ...report, failover, problems: [...report.problems, ...failover.problems] };
 }
 
-function show(report: Report, links: object, options: ClusterOptions, progress: Progress): void {
+function show(report: Report, urls: object, options: ClusterOptions, progress: Progress): void {
   process.stdout.write(
-    options.json ? `${json({ ...reportData(report), ...links })}\n` : `\n${renderReport(report)}\n\n`,
+    options.json ? `${json({ ...reportData(report), ...urls })}\n` : `\n${renderReport(report)}\n\n`,
   );
   const { problems, outcomes, cheat, failover, nodes } = report;
   for (const problem of problems) progress.say(`OFF: ${problem}`);

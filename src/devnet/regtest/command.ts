@@ -17,7 +17,10 @@ export function createChainCommand(program: string): Command {
       "Port for light nodes, which speak Bitcoin's P2P protocol; 0 takes any free port (default: none)",
       integer(0, 65_535),
     )
-    .option('--p2p-shared', 'Let other machines connect to --p2p-port, as `runnel cluster --share` does')
+    .option(
+      '--p2p-shared <address>',
+      'Also open --p2p-port at this IPv4 address of the machine, or with 0.0.0.0 at all',
+    )
     .option(
       '--block-interval <seconds>',
       'Seconds from one block to the next (default: no blocks by itself)',

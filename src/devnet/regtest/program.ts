@@ -26,7 +26,7 @@ export interface ChainProgramOptions {
   readonly datadir: string;
   readonly rpcport: number;
   readonly p2pPort?: number;
-  readonly p2pShared?: boolean;
+  readonly p2pShared?: string;
   readonly blockInterval?: number;
   readonly maxmempool?: number;
   readonly mempool?: MempoolKind;
@@ -38,7 +38,7 @@ export async function runChainProgram(options: ChainProgramOptions): Promise<voi
 }
 
 async function start(options: ChainProgramOptions): Promise<void> {
-  const { datadir, rpcport, p2pPort, p2pShared = false, blockInterval, maxmempool, mempool } = options;
+  const { datadir, rpcport, p2pPort, p2pShared, blockInterval, maxmempool, mempool } = options;
   const folder = new ChainFolder(datadir);
   const { repairedBytes } = folder;
   if (repairedBytes > 0) log.warn({ repairedBytes }, 'removed an incomplete record from the end of the chain file');
@@ -54,7 +54,7 @@ async function start(options: ChainProgramOptions): Promise<void> {
     end(reason).catch((error: unknown) => fail(error));
   };
   // The faucet's UTXOs need no key, so peers could otherwise take them without the invitation's secret.
-  const node = new P2pNode(chain, { refuses: p2pShared ? spendsFaucet : undefined });
+  const node = new P2pNode(chain, { refuses: p2pShared === undefined ? undefined : spendsFaucet });
   // Whoever finds the file `rpcport` may dial both ports.
   const p2p = p2pPort === undefined ? undefined : await startP2pServer(node, p2pPort, datadir, p2pShared);
   const server = await startChainServer({

@@ -5,10 +5,11 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
+import { onionKeyOf } from '../../../src/adapters/tor/onion-key.ts';
 import { unreachable } from '../../../src/cli/join/reach.ts';
 import { encodeInvitation, readInvitation, type Invitation } from '../../../src/common/input/invitation.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
-import { addEntryPoints, readEntryPoints } from '../../../src/daemon/entry-points.ts';
+import { readEntryPoints, writeEntryPoints } from '../../../src/daemon/entry-points.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { dataDir, fake, makeFolder, run, runnel, start, stop } from '../../harness/cli/in-process.ts';
 
@@ -30,9 +31,9 @@ async function entryPoint() {
   return { nodeId: id(1), address: `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`, server };
 }
 
-async function runningOn(network: string): Promise<void> {
+async function runningOn(network: string, more = {}): Promise<void> {
   const peers = [{ nodeId: id(1), connected: true, numChannels: 0 }];
-  await start({ getinfo: async () => ({ ...info, network }), peers: async () => ({ peers }) });
+  await start({ getinfo: async () => ({ ...info, network, ...more }), peers: async () => ({ peers }) });
   const lock = lockDataFolder(dataDir);
   onTestFinished(() => lock.release());
   write('seed', '');
@@ -63,6 +64,37 @@ describe('runnel join', () => {
     expect(readEntryPoints(dataDir)).toEqual([]);
   });
 
+  const linkTo = (address: string, nodeId = id(1)): string =>
+    encodeInvitation({ network: 'main', entryPoints: [{ nodeId, address }] });
+  const strict = { tor: { mode: 'strict', state: 'ready', onionAddresses: [] } };
+
+  it('dials nothing itself for a node that a flag has put behind Tor', async () => {
+    await runningOn('main', strict);
+    const { address, server } = await entryPoint();
+    const dials: unknown[] = [];
+    server.on('connection', (socket) => dials.push(socket));
+    expect([(await runnel('join', linkTo(address))).status, dials]).toEqual([0, []]);
+  });
+
+  it('calls no faucet for such a node', async () => {
+    await runningOn('regtest', strict);
+    write('runneld.toml', '[chain]\npeers = ["127.0.0.1:1"]\n');
+    expect((await runnel('join', ofCluster())).stderr).toContain('the node hides its address by Tor');
+  });
+
+  it('blames Tor, and not the link, if Tor is missing', async () => {
+    const onion = onionKeyOf(new Uint8Array(32).fill(1)).host.replace('.onion', '');
+    expect((await runnel('join', linkTo(`/onion3/${onion}:9736`))).stderr).toContain('run Tor');
+    write('runneld.toml', 'network = "main"\n[tor]\nmode = "strict"\nsocks = "127.0.0.1:1"\n');
+    expect((await runnel('join', linkTo((await entryPoint()).address))).stderr).toContain('Tor does not answer');
+  });
+
+  it('keeps no entry point at which another node answers', { tags: 'extra' }, async () => {
+    await runningOn('main');
+    const { stderr } = await runnel('join', linkTo((await entryPoint()).address, id(2)));
+    expect([stderr, readEntryPoints(dataDir)]).toEqual([expect.stringContaining('the address is at fault'), []]);
+  });
+
   it('goes by the network of a running node, which a flag may have set', async () => {
     await runningOn('main');
     write('runneld.toml', '[chain]\npeers = ["127.0.0.1:1"]\n');
@@ -78,7 +110,8 @@ describe('runnel join', () => {
     ['is on signet', { 'runneld.toml': 'network = "signet"' }, plain('custom signet')],
     ['belongs to another cluster', guest, ofCluster({ secret: '00'.repeat(12) })],
     ['does not use', guest, ofCluster({ chainPort: 3 })],
-    ['has no runneld.toml', { seed: '' }, ofCluster()],
+    ['is not running', { seed: '' }, ofCluster()],
+    ['start it as you usually do', { seed: '', 'runneld.toml': 'network = "main"' }, plain('main')],
     ['does not say where that chain is', {}, plain('regtest')],
   ])('changes nothing, and says "%s"', async (message, files, link) => {
     for (const [name, text] of Object.entries(files)) write(name, text);
@@ -146,7 +179,7 @@ it('a node keeps its newest 16 entry points, and skips lines that it cannot read
   const at = (port: number) => ({ nodeId: id(1), address: `/ip4/10.0.0.1/tcp/${port}` });
   write('entry-points.txt', `\ufeff${id(1)}@/ip4/10.0.0.1/tcp/1\r\nnonsense\n\n`);
   expect(readEntryPoints(dataDir)).toEqual([at(1)]);
-  for (let port = 1; port <= 20; port++) addEntryPoints(dataDir, [at(port), at(port)]);
+  for (let port = 1; port <= 20; port++) writeEntryPoints(dataDir, [at(port), at(port), ...readEntryPoints(dataDir)]);
   expect(readEntryPoints(dataDir)).toEqual(Array.from({ length: 16 }, (_, index) => at(20 - index)));
 });
 

@@ -23,6 +23,8 @@ export const spendsFaucet = ({ ins }: Transaction): boolean =>
 
 /** By a rule of consensus, the reward of a block can be spent only after this many blocks. */
 export const COINBASE_MATURITY = 100;
+/** The reward halves every 150 blocks. The search begins at this height at most, since later rewards soon are dust. */
+const RICH_HEIGHT = 1_000;
 /** A payment with its change weighs less than this. */
 const WEIGHT = 600n;
 /** The change is never less, so that it is no dust. */
@@ -95,7 +97,9 @@ async function* coinsOf(rpc: ChainRpc): AsyncGenerator<Coin> {
  */
 async function* spendable(rpc: ChainRpc): AsyncGenerator<Transaction> {
   const tip = await heightOf(rpc);
-  for (let height = tip; height > 0; height--) {
+  const first = tip > RICH_HEIGHT + COINBASE_MATURITY ? RICH_HEIGHT : tip;
+  for (let count = 0; count < tip; count++) {
+    const height = count < first ? first - count : tip + first - count;
     yield* (await transactionsAt(rpc, height)).slice(tip + 1 - height < COINBASE_MATURITY ? 1 : 0);
   }
   for (const { txid } of await mempoolOf(rpc)) yield await waitingTransaction(rpc, txid);

@@ -85,6 +85,8 @@ function unrestOf(end: End): [message: string, hint: string] | undefined {
     const isOver = Boolean(closing?.confirmations) && limboSat < SMALL_SAT;
     return isOver ? undefined : [`${channel} is ${state}`, `mine the blocks that \`${name} pending\` waits for`];
   }
+  // The host cannot wake a guest's laptop, and an idle channel with it takes no harm.
+  if (peer === end.nodeId && numHtlcs === 0) return undefined;
   if (!isUsable(end)) return [`${channel} is offline`, 'restore their link first'];
   return numHtlcs === 0
     ? undefined

@@ -1,4 +1,4 @@
-/** Describes the two requests that `runnel join` sends to a shared cluster's faucet, and the faucet's limits. */
+/** Describes the requests that `runnel join` sends to a shared cluster's faucet, and the faucet's limits. */
 import { z } from 'zod';
 import { isEntryPoint } from '../../../common/input/invitation.ts';
 
@@ -15,14 +15,12 @@ export const INVITATION_FILE = 'invitation.txt';
 
 const ALIAS_BYTES = 32;
 
-export const welcomeInput = z.object({
-  /** The alias that a new guest would like. */
-  name: z.string().min(1).max(ALIAS_BYTES).optional(),
-});
+/** The alias that a new guest would like. */
+export const nameInput = z.object({ name: z.string().min(1).max(ALIAS_BYTES) });
+/** The guest is the nth with this name: see `numberedName`. */
+export const nameOutput = z.object({ nth: z.int().min(1).max(9_999) });
 
 export const welcomeOutput = z.object({
-  /** The guest is the nth with this name: see `numberedName`. */
-  nth: z.int().min(1).max(9_999),
   /** The guest opens its channel with the first one that answers. */
   entryPoints: z
     .array(z.object({ nodeId: z.string(), address: z.string() }).refine(isEntryPoint))

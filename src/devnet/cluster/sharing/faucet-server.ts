@@ -7,7 +7,7 @@ import { sameToken } from '../../../adapters/files/access.ts';
 import { hostLimit } from '../../../adapters/tcp/host-limit.ts';
 import { listenProblem } from '../../../adapters/tcp/listen.ts';
 import { ApiError, errorKinds, hintOf, kindOf } from '../../../api/errors.ts';
-import { MAX_BODY_BYTES, MAX_GUESTS_OF_A_HOST, fundsInput, welcomeInput } from './contract.ts';
+import { MAX_BODY_BYTES, MAX_GUESTS_OF_A_HOST, fundsInput, nameInput } from './contract.ts';
 import type { GuestFaucet } from './guest-faucet.ts';
 
 const MAX_CONNECTIONS = 512;
@@ -15,7 +15,7 @@ const MAX_CONNECTIONS = 512;
 const CONNECTION_MS = 60_000;
 
 export interface FaucetServerOptions {
-  readonly faucet: Pick<GuestFaucet, 'welcome' | 'fund'>;
+  readonly faucet: Pick<GuestFaucet, 'welcome' | 'name' | 'fund'>;
   readonly secret: string;
   readonly host: string;
   readonly port: number;
@@ -45,7 +45,8 @@ export async function startFaucetServer({ faucet, secret, host, port }: FaucetSe
     const [code, message] = isOwn ? [error.code, error.message] : ['faucet_failed', `HTTP status ${status}`];
     return reply.status(status).send({ code, message, details: {}, hint: isOwn ? hintOf(error) : undefined });
   });
-  app.post('/welcome', async ({ body, ip }) => faucet.welcome(parsed(welcomeInput, body), ip));
+  app.post('/welcome', async () => faucet.welcome());
+  app.post('/name', async ({ body }) => faucet.name(parsed(nameInput, body)));
   app.post('/funds', ({ body, ip }) => faucet.fund(parsed(fundsInput, body), ip));
   try {
     await app.listen({ host, port });

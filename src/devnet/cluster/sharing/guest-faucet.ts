@@ -4,6 +4,7 @@ import type { NodeId } from '../../../../protocols/units.ts';
 import { comparableAlias } from '../../../api/answers/refs/find-node.ts';
 import { ApiError } from '../../../api/api-error.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
+import { ChainRpcError } from '../../../bitcoin/chain/errors.ts';
 import { messageSigner } from '../../../bitcoin/keys/signed-message.ts';
 import { addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import { isEntryPoint, type EntryPoint } from '../../../common/input/invitation.ts';
@@ -20,13 +21,15 @@ import {
   signedText,
   type fundsInput,
   type fundsOutput,
-  type welcomeInput,
+  type nameInput,
+  type nameOutput,
   type welcomeOutput,
 } from './contract.ts';
 import type { Guest, Share } from './share-file.ts';
 
 /** The rest of the offered entry points are guests, which remain when the cluster's nodes have stopped. */
 const OFFERED_NODES = 3;
+const MAX_NAMES = 4 * MAX_GUESTS;
 /** BOLT 7, "The announcement_signatures Message". */
 const BLOCKS_TO_ANNOUNCE = 6;
 const LOOK_MS = 100;
@@ -65,19 +68,28 @@ export class GuestFaucet {
     void this.#look();
   }
 
-  /** `host` is the IP address that the request came from. */
-  welcome({ name }: z.output<typeof welcomeInput>, host: string): z.output<typeof welcomeOutput> {
+  welcome(): z.output<typeof welcomeOutput> {
     const { share, entryPoints } = this.#options;
-    const nth = name === undefined ? 1 : this.#reserve(name, host);
     const turn = this.#welcomes++;
     const guests = share.guests.flatMap(({ nodeId, address }) => (address === undefined ? [] : { nodeId, address }));
     const nodes = rotated(entryPoints(), turn).slice(0, OFFERED_NODES);
-    // Each answer has other guests, so that a few which have left, or lie, cannot keep newcomers out.
+    // Each answer has other guests, so that a few which have left, or misbehave, cannot keep newcomers out.
     const others = rotated(guests, turn * (MAX_OFFERED_ENTRY_POINTS - OFFERED_NODES));
-    return { nth, entryPoints: [...nodes, ...others].slice(0, MAX_OFFERED_ENTRY_POINTS) };
+    return { entryPoints: [...nodes, ...others].slice(0, MAX_OFFERED_ENTRY_POINTS) };
   }
 
-  /** Pays a node once, however often it asks. */
+  name({ name }: z.output<typeof nameInput>): z.output<typeof nameOutput> {
+    const { share, names, save } = this.#options;
+    const taken = new Set([...names(), ...share.names].map(comparableAlias));
+    let nth = 1;
+    while (taken.has(comparableAlias(numberedName(name, nth)))) nth++;
+    // Asking for names must not lock others out, so the oldest name gives way.
+    if (share.names.push(numberedName(name, nth)) > MAX_NAMES) share.names.shift();
+    save();
+    return { nth };
+  }
+
+  /** Pays a node once, however often it asks. `host` is the IP address that the request came from. */
   async fund(input: z.output<typeof fundsInput>, host: string): Promise<z.output<typeof fundsOutput>> {
     const { share, save, clock } = this.#options;
     const nodeId = messageSigner(signedText(input), input.signature);
@@ -85,7 +97,7 @@ export class GuestFaucet {
     addressToScript(input.address, bitcoinNetwork('regtest'));
     let guest = share.guests.find((each) => each.nodeId === nodeId);
     if (guest === undefined) {
-      assertRoom(share.guests, host, 1);
+      assertRoom(share.guests, host);
       share.guests.push((guest = { nodeId, host }));
     }
     // Any other address belongs to a network behind a NAT, or to a third party that newcomers would dial.
@@ -93,7 +105,7 @@ export class GuestFaucet {
       (address) => /^\/ip4\/([^/]+)\/tcp\/\d+$/.exec(address)?.[1] === host && isEntryPoint({ nodeId, address }),
     );
     save();
-    const grant = guest.grant ?? (await this.#payOnce(guest, input.address));
+    const grant = await this.#payOnce(guest, input.address);
     if (!grant.isSpent) this.#watched.set(grant, clock.now() + WATCH_MS);
     return { blockHeight: grant.blockHeight };
   }
@@ -102,21 +114,21 @@ export class GuestFaucet {
     this.#tasks.stop();
   }
 
-  #reserve(name: string, host: string): number {
-    const { share, names, save } = this.#options;
-    // A join that was interrupted takes a second name.
-    assertRoom(share.names, host, 2);
-    const taken = new Set([...names(), ...share.names.map((each) => each.name)].map(comparableAlias));
-    let nth = 1;
-    while (taken.has(comparableAlias(numberedName(name, nth)))) nth++;
-    share.names.push({ name: numberedName(name, nth), host });
-    save();
-    return nth;
+  /** The mempool may have evicted the payment, in a fee spike. */
+  async #isLost({ txid }: Grant): Promise<boolean> {
+    try {
+      await this.#options.rpc.call('getrawtransaction', [txid]);
+      return false;
+    } catch (error) {
+      if (error instanceof ChainRpcError) return true;
+      throw error;
+    }
   }
 
   #payOnce(guest: Guest, address: string): Promise<Grant> {
     const { onChain, rpc, save } = this.#options;
     const pay = async (): Promise<Grant> => {
+      if (guest.grant !== undefined && !(await this.#isLost(guest.grant))) return guest.grant;
       const txid = await onChain((chain) => chain.faucet({ to: address, amountSat: GRANT_SAT, confirm: false }));
       guest.grant = { txid, blockHeight: (await heightOf(rpc)) + 1, isSpent: false };
       save();
@@ -161,12 +173,11 @@ function rotated<Item>(items: readonly Item[], by: number): Item[] {
   return [...items.slice(first), ...items.slice(0, first)];
 }
 
-/** Each guest may have `each` of the entries. */
-function assertRoom(entries: readonly { readonly host: string }[], host: string, each: number): void {
+function assertRoom(guests: readonly Guest[], host: string): void {
   const refuse = (message: string): never => {
     throw new ApiError('refused', 'faucet_limit', message, { hint: "ask the cluster's host to start a new cluster" });
   };
-  if (entries.length >= each * MAX_GUESTS) refuse(`the cluster has reached its limit of ${MAX_GUESTS} guests`);
-  if (entries.filter((entry) => entry.host === host).length >= each * MAX_GUESTS_OF_A_HOST)
+  if (guests.length >= MAX_GUESTS) refuse(`the cluster has reached its limit of ${MAX_GUESTS} guests`);
+  if (guests.filter((guest) => guest.host === host).length >= MAX_GUESTS_OF_A_HOST)
     refuse(`the cluster has reached its limit of ${MAX_GUESTS_OF_A_HOST} guests from your IP address`);
 }

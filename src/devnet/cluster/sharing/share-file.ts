@@ -30,8 +30,8 @@ const shareSchema = z.strictObject({
   secret: z.string().regex(new RegExp(`^[0-9a-f]{${2 * SECRET_BYTES}}$`)),
   chainPort: port,
   faucetPort: port,
-  /** The aliases that were handed out, with the IP addresses that asked for them. */
-  names: z.array(z.strictObject({ name: z.string(), host: z.string() })),
+  /** The aliases that were handed out, oldest first. */
+  names: z.array(z.string()),
   guests: z.array(guestSchema),
 });
 export type Share = z.output<typeof shareSchema>;

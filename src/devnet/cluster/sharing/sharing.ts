@@ -25,13 +25,15 @@ const MAX_WARP_SECONDS = 3_600;
 export interface Sharing {
   /** The address at which guests reach this machine. */
   readonly host: string;
+  /** Only `host`, if the machine has that address itself. A router or a name may lead to any interface. */
+  readonly listenHost: string;
   readonly share: Share;
   readonly link: string;
 }
 
 /** `address` is the value of `--share`. Throws `RunnelError`. */
 export async function planSharing(address: string | true, state: StateFolder, basePort?: number): Promise<Sharing> {
-  const host = address === true ? await addressInNetwork() : address;
+  const host = address === 'localhost' ? '127.0.0.1' : address === true ? await addressInNetwork() : address;
   const share = await loadShare(state.path, basePort);
   const { chainPort, faucetPort, secret } = share;
   const link = encodeInvitation({
@@ -39,12 +41,13 @@ export async function planSharing(address: string | true, state: StateFolder, ba
     entryPoints: [],
     cluster: { host, chainPort, faucetPort, secret },
   });
-  return { host, share, link };
+  const listenHost = isThisMachine(host) || ownAddresses().includes(host) ? host : '0.0.0.0';
+  return { host, listenHost, share, link };
 }
 
 /** Starts the faucet, and returns the function that stops it. */
 export async function openToGuests(
-  { host, share, link }: Sharing,
+  { host, listenHost, share, link }: Sharing,
   { nodes, chain }: Cluster,
   control: ClusterControl,
   state: StateFolder,
@@ -69,7 +72,7 @@ export async function openToGuests(
     entryPoints,
     clock: systemClock,
   });
-  const server = await startFaucetServer({ faucet, secret: share.secret, host: '0.0.0.0', port: share.faucetPort });
+  const server = await startFaucetServer({ faucet, secret: share.secret, host: listenHost, port: share.faucetPort });
   const path = join(state.path, INVITATION_FILE);
   writeFileDurably(path, `${link}\n`);
   return async () => {
@@ -88,7 +91,7 @@ async function addressInNetwork(): Promise<string> {
     await once(socket, 'connect');
     return socket.address().address;
   } catch {
-    const [host] = dialable('0.0.0.0:1').flatMap((each) => each.split(':', 1).filter((ip) => !isThisMachine(ip)));
+    const host = ownAddresses().find((each) => !isThisMachine(each));
     if (host !== undefined) return host;
     const advice = 'connect it to a network, or try it on this machine alone with --share 127.0.0.1';
     throw new RunnelError('no_address', `this machine has no IPv4 address for guests: ${advice}`);
@@ -96,3 +99,5 @@ async function addressInNetwork(): Promise<string> {
     socket.close();
   }
 }
+
+const ownAddresses = (): string[] => dialable('0.0.0.0:1').flatMap((each) => each.split(':', 1));

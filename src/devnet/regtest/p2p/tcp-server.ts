@@ -1,9 +1,10 @@
 import { rmSync } from 'node:fs';
-import { createServer, type AddressInfo, type Socket } from 'node:net';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { encodeFrame } from '../../../../protocols/bitcoin/framing.ts';
 import { hostLimit } from '../../../adapters/tcp/host-limit.ts';
 import { BITCOIN_NETWORKS } from '../../../bitcoin/light/networks.ts';
+import { withLoopback } from '../../../common/input/peer-address.ts';
 import { listen, replaceFile } from '../server.ts';
 import type { P2pNode } from './p2p-node.ts';
 
@@ -23,15 +24,16 @@ export interface P2pServer {
 }
 
 /**
- * Serves a node over TCP on 127.0.0.1, or with `isShared` on all IPv4 addresses. With port 0, the system chooses one.
+ * Serves a node over TCP on 127.0.0.1, and for other machines at `sharedHost`. With port 0, the system chooses one.
  * The folder's `p2pport` file has the port while the server runs. Rejects with `ChainPortInUseError`.
  */
 export async function startP2pServer(
   node: P2pNode,
   port: number,
   folder: string,
-  isShared = false,
+  sharedHost?: string,
 ): Promise<P2pServer> {
+  const isShared = sharedHost !== undefined;
   /** Each socket, with the function that ends its session at once. */
   const sockets = new Map<Socket, () => void>();
   const dropSlowest = (): void => {
@@ -39,7 +41,7 @@ export async function startP2pServer(
     if (all.reduce((sum, { writableLength }) => sum + writableLength, 0) <= MAX_UNSENT_BYTES) return;
     sockets.get(all.reduce((a, b) => (b.writableLength > a.writableLength ? b : a)))?.();
   };
-  const server = createServer({ noDelay: true }, (socket) => {
+  const accept = (socket: Socket): void => {
     const end = (): void => {
       sockets.delete(socket);
       socket.destroy();
@@ -55,19 +57,24 @@ export async function startP2pServer(
     if (isShared) socket.setTimeout(IDLE_MS, end);
     socket.on('data', (chunk: Buffer) => session.receive(chunk));
     socket.on('error', end).on('close', end);
-  });
-  if (isShared) server.on('connection', hostLimit(MAX_CONNECTIONS_OF_A_HOST)).maxConnections = MAX_CONNECTIONS;
-  await listen(server, port, isShared ? '0.0.0.0' : undefined);
-  const address = server.address() as AddressInfo;
+  };
+  const servers: Server[] = [];
+  let ownPort = port;
+  for (const host of withLoopback(sharedHost ?? '127.0.0.1')) {
+    const server = createServer({ noDelay: true }, accept);
+    if (isShared) server.on('connection', hostLimit(MAX_CONNECTIONS_OF_A_HOST)).maxConnections = MAX_CONNECTIONS;
+    await listen(server, ownPort, host);
+    ownPort = (server.address() as AddressInfo).port;
+    servers.push(server);
+  }
   const portFile = join(folder, PORT_FILE);
-  replaceFile(portFile, `${address.port}\n`);
+  replaceFile(portFile, `${ownPort}\n`);
   return {
-    port: address.port,
-    close: () =>
-      new Promise((resolve) => {
-        rmSync(portFile, { force: true });
-        server.close(() => resolve());
-        for (const end of sockets.values()) end();
-      }),
+    port: ownPort,
+    async close() {
+      rmSync(portFile, { force: true });
+      for (const end of sockets.values()) end();
+      await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+    },
   };
 }

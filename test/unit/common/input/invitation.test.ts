@@ -64,6 +64,7 @@ describe('an invitation link', () => {
     ['port 0', { cluster: { ...cluster, chainPort: 0 } }],
     ['an address with a control character', { entryPoints: [{ ...entryPoint, address: '/dns4/\u001b[2J/tcp/1' }] }],
     ['an address without a port', { entryPoints: [{ ...entryPoint, address: '/unix/socket' }] }],
+    ['an address at a relay', { entryPoints: [{ ...entryPoint, address: '/ip4/10.0.0.1/tcp/1/p2p/a/p2p-circuit' }] }],
     ['an id that is no key', { entryPoints: [{ ...entryPoint, nodeId: '00'.repeat(33) }] }],
   ])('is refused with %s', (_, change) => {
     expect(() => readInvitation(encodeInvitation({ ...invitation, ...change }))).toThrow('no valid invitation');

@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { ApiError } from '../../../../src/api/errors.ts';
@@ -37,7 +37,7 @@ async function newFaucet(stored: Partial<Share> = {}) {
     chain: { kind: 'embedded', rpc, miner: new Miner(rpc), warpedSeconds: 0 },
     clock,
     addressOf: expect.unreachable,
-    warp: expect.unreachable,
+    warp: () => expect.unreachable(),
     onError: () => {},
   });
   await control.mine(103);
@@ -53,7 +53,7 @@ async function newFaucet(stored: Partial<Share> = {}) {
   });
   onTestFinished(() => faucet.close());
   const wait = (): Promise<number> => clock.run({ untilMs: clock.now() + 3_000 });
-  return { chain, share, faucet, wait };
+  return { chain, control, rpc, share, faucet, wait };
 }
 
 function guest(seed: number, multiaddrs = [`/ip4/127.0.0.1/tcp/9736`, `/ip4/${HOST}/tcp/9736`]) {
@@ -64,7 +64,7 @@ function guest(seed: number, multiaddrs = [`/ip4/127.0.0.1/tcp/9736`, `/ip4/${HO
 }
 
 const many = (count: number, hostOf: (index: number) => string) =>
-  Array.from({ length: count }, (_, index) => ({ nodeId: `${index}`, name: `${index}`, host: hostOf(index) }));
+  Array.from({ length: count }, (_, index) => ({ nodeId: `${index}`, host: hostOf(index) }));
 
 describe("a shared cluster's faucet", () => {
   it('pays a node once, and mines at most seven blocks for it', async () => {
@@ -85,12 +85,35 @@ describe("a shared cluster's faucet", () => {
     expect([chain.height, chain.mempool]).toEqual([110, []]);
   });
 
+  it('pays again if a fee spike has evicted the grant', async () => {
+    const { chain, control, faucet } = await newFaucet();
+    const { request } = guest(1);
+    await faucet.fund(request, HOST);
+    await control.fees({ minimum: 25_000 });
+    expect(chain.mempool).toEqual([]);
+    await faucet.fund(request, HOST);
+    expect(chain.mempool).toHaveLength(1);
+  });
+
+  it('pays a guest of an old chain without reading the blocks whose rewards are dust', { tags: 'long' }, async () => {
+    const { control, faucet, rpc } = await newFaucet();
+    await control.mine(1_700);
+    const call = vi.spyOn(rpc, 'call');
+    await faucet.fund(guest(1).request, HOST);
+    expect(call.mock.calls.length).toBeLessThan(20);
+  });
+
+  it('forgets the oldest names, and refuses none', async () => {
+    const { faucet, share } = await newFaucet({ names: Array.from({ length: 4 * MAX_GUESTS }, String) });
+    expect(faucet.name({ name: 'dana' })).toEqual({ nth: 1 });
+    expect(share.names).toHaveLength(4 * MAX_GUESTS);
+  });
+
   it('refuses the guests beyond its limits, but not those that it has', async () => {
     const [known, newcomer] = [guest(1), guest(2)];
     const guests = [{ nodeId: known.nodeId, host: HOST }, ...many(MAX_GUESTS_OF_A_HOST - 1, () => HOST)];
-    const { faucet, share } = await newFaucet({ guests, names: many(2 * MAX_GUESTS_OF_A_HOST, () => HOST) });
+    const { faucet, share } = await newFaucet({ guests });
     await expect(faucet.fund(newcomer.request, HOST)).rejects.toThrow('100 guests from your IP address');
-    expect(() => faucet.welcome({ name: 'dana' }, HOST)).toThrow('100 guests from your IP address');
     share.guests.push(...many(MAX_GUESTS - MAX_GUESTS_OF_A_HOST, (index) => `10.1.0.${index}`));
     await expect(faucet.fund(newcomer.request, '10.0.0.3')).rejects.toThrow('limit of 250 guests');
     await expect(faucet.fund(known.request, HOST)).resolves.toBeDefined();
@@ -99,7 +122,7 @@ describe("a shared cluster's faucet", () => {
   it('gives each guest a name that commands tell apart from all others', async () => {
     const { faucet } = await newFaucet();
     const names = ['dana', 'Dana', 'ｄａｎａ', 'alice', 'dana-2'];
-    expect(names.map((name) => faucet.welcome({ name }, HOST).nth)).toEqual([1, 2, 3, 2, 2]);
+    expect(names.map((name) => faucet.name({ name }).nth)).toEqual([1, 2, 3, 2, 2]);
     expect(numberedName('é'.repeat(16), 12)).toBe(`${'é'.repeat(14)}-12`);
   });
 
@@ -111,16 +134,16 @@ describe("a shared cluster's faucet", () => {
     // A changed request is another node's.
     await faucet.fund({ ...direct.request, multiaddrs: [] }, HOST).catch(() => {});
     const offered = { nodeId: direct.nodeId, address: `/ip4/${HOST}/tcp/9736` };
-    expect(faucet.welcome({}, HOST).entryPoints).toEqual([...own.slice(0, 3), offered]);
-    expect(faucet.welcome({}, HOST).entryPoints).toEqual([...own.slice(1), offered]);
+    expect(faucet.welcome().entryPoints).toEqual([...own.slice(0, 3), offered]);
+    expect(faucet.welcome().entryPoints).toEqual([...own.slice(1), offered]);
   });
 });
 
 describe("the faucet's server", () => {
   async function serve(fund: () => never) {
-    const welcome = () => ({ nth: 1, entryPoints: own });
+    const welcome = () => ({ entryPoints: own });
     const { port, close } = await startFaucetServer({
-      faucet: { welcome, fund },
+      faucet: { welcome, fund, name: () => ({ nth: 1 }) },
       secret: SECRET,
       host: '127.0.0.1',
       port: 0,
@@ -139,8 +162,8 @@ describe("the faucet's server", () => {
 
   it('answers only with the secret', async () => {
     const { client } = await serve(expect.unreachable);
-    expect(await client().welcome({})).toEqual({ nth: 1, entryPoints: own });
-    await expect(client('00'.repeat(12)).welcome({})).rejects.toMatchObject({ code: 'wrong_secret' });
+    expect(await client().welcome()).toEqual({ entryPoints: own });
+    await expect(client('00'.repeat(12)).welcome()).rejects.toMatchObject({ code: 'wrong_secret' });
     await expect(client('00'.repeat(12)).funds(guest(1).request)).rejects.toMatchObject({ code: 'wrong_secret' });
   });
 
@@ -148,20 +171,25 @@ describe("the faucet's server", () => {
     const { post } = await serve(() => {
       throw new Error('/home/hana/secret');
     });
-    expect((await post('/welcome', '{"name":7}')).status).toBe(400);
-    expect((await post('/welcome', '{')).status).toBe(400);
-    expect((await post('/welcome', `"${'x'.repeat(10_000)}"`)).status).toBe(413);
+    expect((await post('/name', '{"name":7}')).status).toBe(400);
+    expect((await post('/name', '{')).status).toBe(400);
+    expect((await post('/name', `"${'x'.repeat(10_000)}"`)).status).toBe(413);
     expect((await post('/cluster/mine', '{}')).status).toBe(404);
     expect(await (await post('/funds', JSON.stringify(guest(1).request))).text()).not.toContain('hana');
   });
 
-  it("tells a guest to wait for a busy cluster, without the faucet's own advice", async () => {
+  it('tells a guest to wait for a busy cluster', async () => {
     const { client } = await serve(() => {
-      throw new ApiError('conflict', 'cluster_paused', 'it is stopped', { hint: 'run rm -rf' });
+      throw new ApiError('conflict', 'cluster_paused', 'it is stopped');
     });
-    const error = await client()
-      .funds(guest(1).request)
-      .catch((thrown) => thrown);
-    expect(error).toMatchObject({ code: 'cluster_busy', hint: expect.not.stringContaining('rm') });
+    expect(await client().funds(guest(1).request)).toBeUndefined();
+  });
+
+  it("shows a refusal without the faucet's own advice", async () => {
+    const { client } = await serve(() => {
+      throw new ApiError('refused', 'faucet_limit', 'it is full', { hint: 'run rm -rf' });
+    });
+    const refusal = { message: expect.stringContaining('it is full'), hint: expect.not.stringContaining('rm') };
+    await expect(client().funds(guest(1).request)).rejects.toMatchObject(refusal);
   });
 });

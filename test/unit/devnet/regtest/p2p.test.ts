@@ -166,7 +166,7 @@ describe("the embedded chain as a node of Bitcoin's P2P network", () => {
     chain.send(spend([chain.fund()], { outputs, feeSat: 200_000n }));
     const [hash = ''] = chain.mine(1);
     const folder = mkdtempSync(join(tmpdir(), 'runnel-p2p-'));
-    const server = await startP2pServer(new P2pNode(chain.chain), 0, folder, true);
+    const server = await startP2pServer(new P2pNode(chain.chain), 0, folder, '127.0.0.1');
     onTestFinished(() => server.close().then(() => rmSync(folder, { recursive: true })));
     const length = Math.ceil((2 * MAX_UNSENT_BYTES) / (chain.blockHex(chain.height).length / 2));
     const items = Array.from({ length }, () => ({ type: INVENTORY.witnessBlock, hash }));

@@ -107,6 +107,7 @@ describe('the mesh of a cluster', () => {
       channels: [
         { shortChannelId: '7x1x0', node1: id(1), node2: id(8) },
         { shortChannelId: '8x1x0', node1: id(8), node2: id(9) },
+        { shortChannelId: '9x1x0', node1: id(7), node2: id(9), spent: true },
       ],
     };
     const { nodes, channels } = withGuests(own, graph as never);

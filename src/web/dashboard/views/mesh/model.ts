@@ -169,7 +169,7 @@ export function withGuests(mesh: Mesh, graph: Output<'graph'> | undefined): Mesh
   const [nodes, channels] = [new Map(mesh.nodes), new Map(mesh.channels)];
   const aliases = new Map(graph?.nodes.map(({ nodeId, alias }) => [nodeId, alias]));
   const isGuest = (id: string): boolean => mesh.nodes.get(id)?.isExternal ?? !mesh.nodes.has(id);
-  for (const channel of (graph?.channels ?? []).map(announcedChannel)) {
+  for (const channel of (graph?.channels ?? []).filter(({ spent }) => spent !== true).map(announcedChannel)) {
     if (!isGuest(channel.a) || !isGuest(channel.b)) continue;
     channels.set(channel.key, channel);
     for (const id of [channel.a, channel.b]) nodes.set(id, nodes.get(id) ?? externalNode(id, undefined));
