@@ -110,7 +110,7 @@ describeBehindNat('a shared cluster', () => {
         .run('ss --listening --tcp --udp --numeric --no-header')
         .trim()
         .split('\n')
-        .map((line) => line.split(/ +/)[4]!)
+        .flatMap((line) => line.split(/ +/)[4] ?? [])
         .filter((address) => !address.startsWith('127.0.0.1:'))
         .toSorted();
     const flags = '--nodes 2 --payments 0 --tower --lnd-api --base-port 20000';
@@ -172,7 +172,7 @@ describeBehindNat('a shared cluster', () => {
     const hana = new Machine(await network.server(), bin);
     // The resolver turns this name into the machine's address, without any name service.
     const name = `0x0a.7.0.${hana.host.address.split('.')[3]}`;
-    await hana.run(`runnel join ${await hana.share(`${name} --nodes 3 --payments 0 --keep kept`)}; runnel stop`);
+    await hana.run(`runnel join ${await hana.share(`${name} --payments 0 --keep kept`)}; runnel stop`);
     await hana.run('runnel cluster cut alice bob');
     await sleep(20_000);
     const { peers } = await hana.json('kept/bin/alice peers');

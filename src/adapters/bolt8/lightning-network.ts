@@ -2,13 +2,17 @@ import { fromHostPort, type NodeAddress } from '../../../protocols/gossip/node-a
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
 import { defaultNetworkLimits, type NetworkLimits } from '../../lightning/network/limits.ts';
 import { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import type { GossipNews, Network, NetworkHandlers } from '../../lightning/network/network.ts';
 import { Dialer, TOR_HANDSHAKE_MS } from '../tcp/dialer.ts';
+import { isNeighbour } from '../tcp/inbound-rate.ts';
 import { LightningGossip } from './lightning-gossip.ts';
 import { LightningLinks } from './lightning-links.ts';
+
+const LOCAL_DIAL_MS = 1_000;
 
 export interface LightningNetworkOptions {
   readonly nodeId: NodeId;
@@ -132,11 +136,21 @@ export class LightningNetwork implements Network {
     throw failure ?? new NetworkError('peer_unknown_address', `no address of ${nodeId} is known`, { nodeId });
   }
 
+  /** Tries only the addresses of this machine's own network, where a dial is quick and reveals nothing. */
   async canDial(nodeId: NodeId): Promise<boolean> {
-    const { findAddresses, dialer } = this.#options;
+    const { findAddresses, dialer = new Dialer() } = this.#options;
+    const isOpen = (address: NodeAddress): Promise<boolean> =>
+      dialer.dial(address, { signal: AbortSignal.timeout(LOCAL_DIAL_MS) }).then(
+        (socket) => Boolean(socket.destroy()),
+        () => false,
+      );
     try {
-      for await (const candidate of findAddresses(nodeId))
-        if (fromHostPort(candidate)?.type !== 'tor_v3' || dialer?.hasTor === true) return true;
+      for await (const candidate of findAddresses(nodeId)) {
+        const address = fromHostPort(candidate);
+        if (address === undefined) continue;
+        const isLocal = isThisMachine(address.host) || isNeighbour(address.host);
+        if (isLocal ? await isOpen(address) : address.type !== 'tor_v3' || dialer.hasTor) return true;
+      }
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
     }

@@ -9,7 +9,7 @@ export const suggestionsMethods = {
     summary: 'Suggest peers to open a channel with',
     description:
       'Names up to three reachable nodes from the graph, and spends nothing. Each adds the most to the routes of this ' +
-      "node's channels and of the other suggestions. Of equally good peers, the smallest is preferred.\n\n" +
+      "node's channels and of the other suggestions. Of peers that are nearly as good, the smallest is preferred.\n\n" +
       'A peer may still be offline, or refuse the channel.',
     http: { method: 'GET', path: '/v1/suggestions' },
     needs: ['read'],

@@ -112,7 +112,7 @@ export async function makeGuest(call: LocalRun, config: Config, cluster: Cluster
     passphrase_file: config.passphraseFile,
     listen: [multiaddrOf('0.0.0.0', mesh)],
     api_port: 0,
-    lightning: { listen: [`127.0.0.1:${lightning}`] },
+    lightning: { listen: [`127.0.0.1:${lightning}`], unlisted: true },
     chain: { backend: 'p2p', peers: [chainPeerOf(cluster)] },
   });
   const wordsFile = typeof options['wordsOut'] === 'string' ? userPath(options['wordsOut']) : undefined;

@@ -5,9 +5,15 @@ import { toSatFloor, type NodeId } from '../../../protocols/units.ts';
 import { shellWord } from '../../adapters/process/shell.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { InputError } from '../../common/input/errors.ts';
-import { readInvitation, type ClusterAccess, type EntryPoint, type Invitation } from '../../common/input/invitation.ts';
+import {
+  encodeInvitation,
+  readInvitation,
+  type ClusterAccess,
+  type EntryPoint,
+  type Invitation,
+} from '../../common/input/invitation.ts';
 import { counted, json, list } from '../../common/text.ts';
-import type { Config } from '../../daemon/config/config.ts';
+import { CONFIG_FILE, type Config } from '../../daemon/config/config.ts';
 import { readEntryPoints, writeEntryPoints } from '../../daemon/entry-points.ts';
 import { fileOfNode } from '../../daemon/make-node.ts';
 import { dialerOf } from '../../daemon/tor.ts';
@@ -49,6 +55,11 @@ export async function runJoin(call: LocalRun): Promise<void> {
   // A guest may have channels, so it must run even if nobody answers at the link's addresses.
   const node =
     running ?? (fileOfNode(dataDir) === undefined ? undefined : await startNode(config, surroundings, steps));
+  if (node !== undefined && running === undefined) steps.done('started the node');
+  if (node !== undefined && (call.options['alias'] ?? node.info.alias) !== node.info.alias)
+    steps.done(
+      `the node keeps its name ${node.info.alias}; to rename it, change alias in ${CONFIG_FILE}, and restart it`,
+    );
   const joining = { call, invitation, config, node, steps };
   await (invitation.cluster === undefined ? joinMesh(joining) : joinCluster(joining, invitation.cluster));
 }
@@ -118,12 +129,22 @@ function invitationOf({ args, dataDir, isElsewhere }: LocalRun): Invitation {
   const saved = args.length === 0 ? savedInvitation(dataDir) : undefined;
   if (args.length === 0 && saved === undefined) throw new UsageError('expected an invitation link, got none', example);
   try {
-    // A shell has split a wrapped link into words.
-    return saved ?? readInvitation(args.join(' '));
+    return saved ?? invitationIn(args.filter((word) => word !== undefined));
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
     throw new NotDoneError(exitStatus.usage, error.code, error.message);
   }
+}
+
+/** A shell splits a wrapped link into words, but also a name that lacks its quotes. */
+function invitationIn(words: readonly string[]): Invitation {
+  const invitation = readInvitation(words.join(' '));
+  const last = words.at(-1) ?? '';
+  // The checksum ends a link, so the last word is a part of it, or of a line that was pasted twice.
+  const rest = last.toLowerCase().replace(/[^\p{L}\d]/gu, '');
+  const link = encodeInvitation(invitation).replace(':', '');
+  if (link.endsWith(rest) || rest.includes(link.slice(-6))) return invitation;
+  throw new UsageError(`expected nothing after the link, got ${last}`, 'runnel join <link> --alias "Mary Ann"');
 }
 
 async function makeByInit(call: LocalRun, { network }: Invitation): Promise<void> {

@@ -76,7 +76,7 @@ export function unreachable(
     return error(
       'port',
       `${host} answers, but ${what} does not listen on port ${port}`,
-      'it has probably stopped: ask for a new link',
+      'it has probably stopped: ask its owner to start it, or for a new link',
     );
   if (others.some((other) => other === 'open' || other === 'refused'))
     return error(

@@ -156,6 +156,13 @@ function meshFlags(port: number, sharing: NodeProcessOptions['sharing']): string
     withLoopback(host)
       .map((each) => multiaddrOf(each, port))
       .join();
-  // A guest as a relay would lead around the links that the cluster delays or cuts.
-  return ['--listen', at(sharing.listenHost), '--announce', at(sharing.host), '--shared-cluster', '--relay-count', '0'];
+  return [
+    `--listen=${at(sharing.listenHost)}`,
+    `--announce=${at(sharing.host)}`,
+    '--shared-cluster',
+    // A guest as a relay would lead around the links that the cluster delays or cuts.
+    '--relay-count=0',
+    // The BOLT 8 port is on loopback, where a guest would dial its own machine.
+    '--lightning-unlisted',
+  ];
 }

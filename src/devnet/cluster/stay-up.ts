@@ -107,12 +107,13 @@ Ctrl+C stops all nodes${state.isKept ? `; start again with --keep ${shellWord(st
 }
 
 /** Comes last, so that the host can show the end of the terminal to the room. */
-export function guestHints({ host, share, link }: Sharing, { nodes, standby }: Cluster): string {
+export function guestHints({ host, listenHost, share, link }: Sharing, { nodes, standby }: Cluster): string {
   const meshPorts = [...nodes, ...(standby === undefined ? [] : [standby.daemon])].map(({ options }) => options.port);
   const ports = [...meshPorts, share.chainPort, share.faucetPort].toSorted((a, b) => a - b);
-  return `
-Guests reach this machine at ${host}, on the TCP ports ${ports.join(', ')}.
-${process.stderr.isTTY ? `\n${terminalQr(link)}` : ''}
+  const forward =
+    listenHost === host ? '' : '\nThat is not an IP address of this machine, so check that it leads here.';
+  return `${process.stderr.isTTY ? `\n${terminalQr(link)}` : ''}
+Guests reach this machine at ${host}, on the TCP ports ${ports.join(', ')}.${forward}
 To join from another machine, run:
 
   runnel join ${link}

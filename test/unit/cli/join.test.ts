@@ -120,6 +120,13 @@ describe('runnel join', () => {
     expect(contents()).toEqual(before);
   });
 
+  it('refuses a name after the link, but takes a line that was pasted twice', async () => {
+    expect((await runnel('join', ofCluster(), '--alias', 'Mary', 'Ann')).stderr).toContain('after the link, got Ann');
+    expect((await runnel('join', ofCluster(), 'runnel', 'join', `${ofCluster()}.`)).stderr).toContain(
+      'port is at fault',
+    );
+  });
+
   it('makes no node that a variable would put on another network', async () => {
     const { stderr } = await run(['join', ofCluster()], {
       environment: { RUNNEL_DIR: dataDir, RUNNEL_NETWORK: 'main' },

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { toString } from 'uint8arrays';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
@@ -123,6 +125,17 @@ it('can dial a public address, an onion address only with Tor, and whatever the 
   expect([await canDial([onion, inPublic]), await canDial([onion], withTor)]).toEqual([true, true]);
   mesh.canDial = async () => true;
   expect(await canDial([inLan])).toBe(true);
+});
+
+it('can dial an address of this machine only while somebody listens there', async () => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const addresses = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
+  const key = { publicKey: self.publicKey, ecdh: () => new Uint8Array(32) };
+  const options = { nodeId: self.nodeId, key, listen: [], chainHash: CHAIN_HASH, findAddresses: () => addresses };
+  expect(await new LightningNetwork(options).canDial(peer)).toBe(true);
+  await once(server.close(), 'close');
+  expect(await new LightningNetwork(options).canDial(peer)).toBe(false);
 });
 
 it('what the mesh tells before Lightning runs, or after it has stopped, is judged all the same', async () => {
