@@ -111,7 +111,7 @@ describe('runnel join', () => {
     ['belongs to another cluster', guest, ofCluster({ secret: '00'.repeat(12) })],
     ['does not use', guest, ofCluster({ chainPort: 3 })],
     ['is not running', { seed: '' }, ofCluster()],
-    ['start it as you usually do', { seed: '', 'runneld.toml': 'network = "main"' }, plain('main')],
+    ['start it as you usually do', { ...guest, seed: '' }, ofCluster()],
     ['does not say where that chain is', {}, plain('regtest')],
   ])('changes nothing, and says "%s"', async (message, files, link) => {
     for (const [name, text] of Object.entries(files)) write(name, text);
