@@ -1,5 +1,6 @@
 /** Shows the progress of `runnel join` on standard error: a line for each step that is done, and what it waits for. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ApiError } from '../../api/errors.ts';
 import { harmless } from '../../common/text.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { createProgress, type Progress } from '../follow.ts';
@@ -12,6 +13,12 @@ const STALL_MS = 180_000;
 
 /** Resolves with a step's result, or with a text that says what the step is waiting for. */
 type Probe<Result extends object> = () => Promise<Result | string>;
+
+/** A node that starts on an overloaded machine may not read a request in time. */
+function whileBusy(error: unknown): string {
+  if (error instanceof ApiError && error.code === 'request_timeout') return 'waiting for the node, which is busy';
+  throw error;
+}
 
 export class Steps {
   readonly #err: Surroundings['err'];
@@ -34,7 +41,7 @@ export class Steps {
     let [shown, sinceMs] = ['', performance.now()];
     try {
       for (let pauseMs = FIRST_POLL_MS; ; pauseMs = Math.min(1.1 * pauseMs, LAST_POLL_MS)) {
-        const result = await probe();
+        const result = await probe().catch(whileBusy);
         if (typeof result !== 'string') return result;
         if (result !== shown) [shown, sinceMs] = [result, performance.now()];
         if (performance.now() - sinceMs > stallMs) return result;

@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
 import { onionKeyOf } from '../../../src/adapters/tor/onion-key.ts';
+import { ApiError } from '../../../src/api/errors.ts';
 import { unreachable } from '../../../src/cli/join/reach.ts';
+import { Steps } from '../../../src/cli/join/steps.ts';
 import { encodeInvitation, readInvitation, type Invitation } from '../../../src/common/input/invitation.ts';
 import { loadConfig } from '../../../src/daemon/config/config.ts';
 import { readEntryPoints, writeEntryPoints } from '../../../src/daemon/entry-points.ts';
@@ -180,6 +182,12 @@ describe('runnel invite', () => {
     write('invitation.txt', ofCluster());
     expect((await runnel('invite')).stdout).toBe(`${ofCluster()}\n`);
   });
+});
+
+it('a step asks again if the node was too busy to read its request', async () => {
+  const probe = vi.fn<() => Promise<object>>().mockResolvedValue({});
+  probe.mockRejectedValueOnce(new ApiError('invalid', 'request_timeout', 'too late'));
+  expect(await new Steps({ environment: {}, out() {}, err() {} }, false).until(probe)).toEqual({});
 });
 
 it('a node keeps its newest 16 entry points, and skips lines that it cannot read', () => {
