@@ -10,6 +10,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import type { VerbSpec } from '../../src/api/method.ts';
 import { createProgramVerbs } from '../../src/cli/local/program-verbs.ts';
 import { createVerbs } from '../../src/cli/topics.ts';
+import { encodeInvitation } from '../../src/common/input/invitation.ts';
+import { isMultiaddr } from '../../src/common/input/peer-address.ts';
 import { descriptorOf } from '../../src/devnet/testing/simulated/validating-signer.ts';
 import { contract, verbNames } from '../../src/features/all/contract.ts';
 import { run } from '../harness/cli/in-process.ts';
@@ -87,6 +89,17 @@ const CASES: Readonly<Record<string, Case>> = {
   cluster: async () => cluster.report(),
   doctor: given(),
   dashboard: given(),
+  invite() {
+    // Other machines cannot reach this cluster, so only the link of a shared one gives alice something to pass on.
+    const shared = { host: '127.0.0.1', chainPort: 1, faucetPort: 2, secret: '00'.repeat(12) };
+    writeFileSync(node('invitation.txt'), encodeInvitation({ network: 'regtest', entryPoints: [], cluster: shared }));
+    return json('invite');
+  },
+  async join() {
+    const bob = await json<{ nodeId: string; addresses: string[] }>(`getinfo --datadir ${node('bob')}`);
+    const entryPoints = [{ nodeId: bob.nodeId, address: bob.addresses.find(isMultiaddr)! }];
+    return json(`join ${encodeInvitation({ network: 'regtest', entryPoints })}`);
+  },
   async fetch() {
     const shop = await listen({ fetch: async () => new Response('free') });
     onTestFinished(() => void shop.close());
