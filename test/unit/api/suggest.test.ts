@@ -33,8 +33,14 @@ it('says what to do while the graph is empty', () => {
   expect(emptyAdvice).toMatch(/^The graph is empty.*runnel connect.*runnel open <node id> 500000/);
 });
 
-it('takes no view of the graph from a peer that only dialled in', async () => {
+it('takes no view of the graph from a peer that only dialled in, or that a link has named', async () => {
   expect(await ask()).toMatchObject({ peers: [], advice: expect.stringMatching(/^A light node relies/) });
+  // An invitation's entry point is dialled like this: outbound, although the owner has not chosen it.
+  const { peers } = mesh.named('alice').node;
+  const dialled = peers.list().map((peer) => ({ ...peer, inbound: false }));
+  const list = vi.spyOn(peers, 'list').mockReturnValue(dialled);
+  expect((await ask()).peers).toEqual([]);
+  list.mockRestore();
   await mesh.outcome(nodeApi(mesh.named('alice').node).connect({ nodeId: mesh.named('carol').nodeId }));
   expect((await names()).sort()).toEqual(['bob', 'carol', 'dave']);
 });

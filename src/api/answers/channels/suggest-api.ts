@@ -86,11 +86,11 @@ function balancesOf({ channels }: ApiNode): Map<NodeId, Msat> {
   return balancesMsat;
 }
 
-/** Anybody can connect to this node, so an inbound connection alone makes no anchor. */
-function anchorsOf({ peers, graph, isKept, chosenPeers }: ApiNode): Set<NodeId> {
+/** Anybody can connect to this node, or send its owner a link, so a connection alone makes no anchor. */
+function anchorsOf({ peers, graph, isKept, chosenPeers, discovery }: ApiNode): Set<NodeId> {
   const known = peers.list().filter(({ nodeId }) => graph.hasNode(nodeId));
   const trusted = known.filter(({ nodeId }) => isKept(nodeId) || chosenPeers.has(nodeId));
-  const anchors = trusted.length > 0 ? trusted : known.filter(({ isConnected, inbound }) => isConnected && !inbound);
+  const anchors = trusted.length > 0 ? trusted : known.filter(({ nodeId }) => discovery?.has(nodeId) === true);
   return new Set(anchors.map(({ nodeId }) => nodeId));
 }
 
