@@ -71,7 +71,7 @@ export interface LightBackend {
    */
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
   peers(): readonly BitcoinPeerInfo[];
-  /** True if `outputAt` works nevertheless, for P2WSH outputs. */
+  /** True if `outputAt` works nevertheless, for P2WSH outputs outside coinbases. */
   readonly findsOutputs?: boolean;
   /** True on a custom signet, where our hard-coded block heights for the default signet do not apply. */
   readonly isCustomSignet?: boolean;

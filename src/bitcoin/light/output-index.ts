@@ -54,6 +54,8 @@ export class OutputIndex {
 
   #add({ height, hash, transactions }: Block): void {
     for (const [transactionIndex, transaction] of transactions.entries()) {
+      // A cluster's rewards are P2WSH too, and would add an entry for every block.
+      if (transaction.isCoinbase()) continue;
       for (const input of transaction.ins) {
         const outpoint = `${displayTxid(input.hash)}:${input.index}`;
         this.#outputs.delete(this.#places.get(outpoint) ?? '');

@@ -99,6 +99,7 @@ async function* spendable(rpc: ChainRpc): AsyncGenerator<Transaction> {
   const tip = await heightOf(rpc);
   const first = tip > RICH_HEIGHT + COINBASE_MATURITY ? RICH_HEIGHT : tip;
   for (let count = 0; count < tip; count++) {
+    // Down from `first`, and then down from the tip.
     const height = count < first ? first - count : tip + first - count;
     yield* (await transactionsAt(rpc, height)).slice(tip + 1 - height < COINBASE_MATURITY ? 1 : 0);
   }

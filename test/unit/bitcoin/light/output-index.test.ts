@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { expect, it } from 'vitest';
 import { NeedsFullNodeError } from '../../../../src/bitcoin/chain/errors.ts';
-import { faucetOutput, faucetScript } from '../../../../src/devnet/cluster/chain/faucet.ts';
+import { faucetAddress, faucetOutput, faucetScript } from '../../../../src/devnet/cluster/chain/faucet.ts';
 import { Key, spend } from '../../../harness/chain/fixtures.ts';
 import { LightWorld, TIP_HEIGHT } from '../../../harness/chain/light-world.ts';
 
@@ -13,7 +13,7 @@ it('a light node that reads the whole chain finds a P2WSH output until it is spe
     outputs: [{ script: faucetOutput, value: 50_000n }],
   });
   for (const each of [payment, funding]) truth.send(each);
-  truth.mine(6);
+  truth.call('generatetoaddress', 6, faucetAddress);
   world.peer();
   world.start({ findsOutputs: true });
   const lookUp = async (outputIndex = 0) => {
@@ -23,6 +23,7 @@ it('a light node that reads the whole chain finds a P2WSH output until it is spe
   const found = { txid: funding.getId(), amountSat: 50_000n, script: faucetOutput };
   expect(await lookUp()).toEqual({ ...found, confirmations: 6 });
   expect(await lookUp(7)).toBeUndefined();
+  expect(await world.light.outputAt(TIP_HEIGHT + 1, 0, 0)).toBeUndefined();
 
   const close = new Transaction();
   close.addInput(funding.getHash(), 0);
