@@ -8,12 +8,12 @@ import type { Sat } from '../../../protocols/units.ts';
 import { sideParameters } from './data-schema.ts';
 import { checked } from './entry-schema.ts';
 import { AuditError } from './errors.ts';
-import { amount, bytes, count, funding, message, object, text, timeMs } from './field-schema.ts';
+import { amount, bytes, count, funding, message, object, text, timeMs, transaction } from './field-schema.ts';
 import type { NodeNotes } from './notes.ts';
 
 export const AUDIT_FORMAT = 'runnel-audit';
 /** `versionFor` says which of these a file gets. */
-const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
 /**
  * This text is signed with each header, so that the signature can never be valid for a message of the Lightning
@@ -51,6 +51,17 @@ export interface AuditHeader {
   readonly gossip: AuditGossip;
   readonly withheld: Withheld | undefined;
   readonly notes?: NodeNotes | undefined;
+  /** The peer's signatures of `attestedHash`. */
+  readonly attestation?: HeaderSignatures | undefined;
+  readonly onChain?: OnChainRecord | undefined;
+}
+
+/** Holds what the journal lacks of the channel's confirmed transactions. The node's backend may not have had all of it. */
+export interface OnChainRecord {
+  /** The funding transaction and the splices, with their witnesses. */
+  readonly fundingTransactions: readonly Uint8Array[];
+  /** The blocks that confirm these and the transactions of the close. A hash is in the usual display order. */
+  readonly blocks: readonly { readonly height: number; readonly hash: Uint8Array }[];
 }
 
 /** The channel's gossip, as it was signed. */
@@ -76,6 +87,8 @@ const MAX_ENTRIES = 1_000_000_000;
 /** A `node_announcement` has 32 bytes for the alias. */
 const alias = z.string().max(32).optional();
 
+const headerSignatures = object<HeaderSignatures>({ funding: bytes(64), node: bytes(64) });
+
 const auditHeader = object<AuditHeader>({
   format: z.literal(AUDIT_FORMAT),
   version: count,
@@ -98,14 +111,17 @@ const auditHeader = object<AuditHeader>({
   gossip: object<AuditGossip>({ announcement: message.optional(), updates: z.array(message).max(2) }),
   withheld: object<Withheld>({ firstSequence: count, numEntries: z.int().min(1).max(MAX_ENTRIES) }).optional(),
   notes: object<NodeNotes>({ localAlias: alias, remoteAlias: alias, towerPenalties: z.array(bytes(32)) }).optional(),
+  attestation: headerSignatures.optional(),
+  onChain: object<OnChainRecord>({
+    fundingTransactions: z.array(transaction),
+    blocks: z.array(z.strictObject({ height: count, hash: bytes(32) })),
+  }).optional(),
 });
-
-const headerSignatures = object<HeaderSignatures>({ funding: bytes(64), node: bytes(64) });
 
 /** Returns the hash that both keys sign: BOLT 7's double SHA-256, over the header's text. */
 export const headerHash = (text: string): Uint8Array => hash256(concat([DOMAIN, fromString(text)]));
 
-/** Proves that the maker of the file has two keys: the node's, and its funding key of this channel. */
+/** The signatures of one node, by its node key and by its funding key of this channel. */
 export interface HeaderSignatures {
   readonly funding: Uint8Array;
   readonly node: Uint8Array;

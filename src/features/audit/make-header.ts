@@ -6,6 +6,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import type { ChannelTerms } from './attestation/attestation.ts';
 import {
   AUDIT_FORMAT,
   headerHash,
@@ -15,18 +16,19 @@ import {
   type HeaderSignatures,
   type Withheld,
 } from './header.ts';
-import type { NodeNotes } from './notes.ts';
 import { versionOfHeader, versionOfJournal } from './version.ts';
 import { firstWithPreimage, lastTurnBefore, preimagesNotGiven } from './withheld.ts';
 
-export interface HeaderSources {
+/** The parts of a header that do not come from the journal or from gossip. */
+export type HeaderExtras = Pick<AuditHeader, 'notes' | 'attestation' | 'onChain'>;
+
+export interface HeaderSources extends HeaderExtras {
   readonly store: ChannelStore;
   readonly snapshot: ChannelSnapshot;
   readonly signer: Pick<Signer, 'node' | 'channel'>;
   readonly gossip: AuditGossip;
   readonly now: number;
   readonly software: string;
-  readonly notes?: NodeNotes | undefined;
 }
 
 /** Holds a header with its text, which is the part that is signed. */
@@ -49,7 +51,7 @@ export async function makeHeader({
   gossip,
   now,
   software,
-  notes,
+  ...extras
 }: HeaderSources): Promise<SignedHeader> {
   const { data } = snapshot;
   const { channelId, funding, remote, channelIndex } = data;
@@ -64,7 +66,7 @@ export async function makeHeader({
       ? { sequence: journal.length - 1, hash: journal.hash }
       : lastTurnBefore(store, channelIndex, firstSecret);
   const version = Math.max(
-    versionOfHeader(data, notes !== undefined),
+    versionOfHeader(data, extras),
     await versionOfJournal(store, channelIndex, end?.sequence ?? -1),
   );
   const firstSequence = store.journalStart(channelIndex);
@@ -82,48 +84,60 @@ export async function makeHeader({
   const mayBeAhead = withheld !== undefined && data.formerFundings !== undefined;
   return signedHeader(
     { ...data, channelId, funding, remote },
-    { version, gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld, notes },
+    { version, gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld, ...extras },
     signer,
   );
 }
 
 /** Says which entries are exported, and what the header holds besides. */
-export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'software' | 'notes'> {
+export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'software'>, HeaderExtras {
   readonly version: number;
   readonly firstSequence: number;
   readonly end: { readonly sequence: number; readonly hash: Uint8Array };
   readonly withheld: Withheld | undefined;
 }
 
+type FundedChannel = ChannelData & Pick<AuditHeader, 'channelId' | 'funding' | 'remote'>;
+
+export function termsOf(data: FundedChannel): ChannelTerms {
+  const opened = negotiated(onFirstFunding(data));
+  const { chainHash, channelId, isOpener, localNodeId, remoteNodeId } = data;
+  const { fundingSatoshis, local, remote } = opened;
+  return {
+    chainHash,
+    channelId,
+    funding: fundingOf(opened),
+    fundingSatoshis,
+    isOpener,
+    localNodeId,
+    remoteNodeId,
+    local,
+    remote,
+  };
+}
+
 /** Returns the signed header for these entries of a funded channel's journal. */
 export function signedHeader(
-  data: ChannelData & Pick<AuditHeader, 'channelId' | 'funding' | 'remote'>,
-  { version, gossip, now, software, firstSequence, end, withheld, notes }: HeaderFacts,
+  data: FundedChannel,
+  { version, gossip, now, software, firstSequence, end, withheld, notes, attestation, onChain }: HeaderFacts,
   signer: HeaderSources['signer'],
 ): SignedHeader {
-  const opened = negotiated(onFirstFunding(data));
   const header: AuditHeader = {
     format: AUDIT_FORMAT,
     version,
     software,
     createdAt: now,
-    chainHash: data.chainHash,
-    channelId: data.channelId,
-    funding: fundingOf(opened),
-    fundingSatoshis: opened.fundingSatoshis,
+    ...termsOf(data),
     shortChannelId: data.shortChannelId,
     announce: data.announce,
-    isOpener: data.isOpener,
-    localNodeId: data.localNodeId,
-    remoteNodeId: data.remoteNodeId,
-    local: opened.local,
-    remote: opened.remote,
     firstSequence,
     numEntries: end.sequence - firstSequence + 1,
     headHash: end.hash,
     gossip,
     withheld,
     ...(notes && { notes }),
+    ...(attestation && { attestation }),
+    ...(onChain && { onChain }),
   };
   const text = encodeJson(header);
   const hash = headerHash(text);

@@ -24,6 +24,7 @@ import { isoTime } from '../../common/iso-time.ts';
 import { entryWords } from '../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../lightning/channels/journal.ts';
 import { ChannelReplay } from '../../lightning/channels/replay.ts';
+import { isAttestedByPeer } from './attestation/attestation.ts';
 import { committedIn, type Committed } from './committed.ts';
 import { expectConserved, expectWhole } from './conservation.ts';
 import { readEntryLine } from './entry-line.ts';
@@ -111,6 +112,9 @@ class Audit {
 
   begin(line: string): void {
     this.header = readHeader(line);
+    const { attestation } = this.header;
+    if (attestation !== undefined && !isAttestedByPeer(this.header, attestation))
+      throw new AuditError('audit_signature', "the peer's attestation is not a signature of the channel in the header");
     this.#options.onHeader?.(this.header);
   }
 

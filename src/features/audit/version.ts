@@ -3,8 +3,8 @@
  * address for a close, even if it only says that the peer can splice. With version 2 it asks for a later Runnel instead.
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
  * digests of onions, version 5 for zero-fee commitments and dual funding, and version 6 for the RBF attempts that such a
- * channel keeps. Version 7 has the node's notes in its header, version 8 a `max_htlc_outputs`, and version 9 a
- * fulfillment payload. All other files keep version 1, so that every reader opens them.
+ * channel keeps. Version 7 has the node's notes in its header, version 8 a `max_htlc_outputs`, version 9 a
+ * fulfillment payload, and version 10 an attestation or the channel's blocks. All other files keep version 1, so that every reader opens them.
  */
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
@@ -15,11 +15,13 @@ import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { hasPlaceholder } from '../../lightning/channels/journal-digests.ts';
 import type { ChainedEntry, JournalEntry, JournalEvent } from '../../lightning/channels/journal.ts';
+import type { HeaderExtras } from './make-header.ts';
 
 /** Returns the version that a file needs for its header alone. */
-export function versionOfHeader({ local, remote }: ChannelData, hasNotes: boolean): number {
+export function versionOfHeader({ local, remote }: ChannelData, { notes, attestation, onChain }: HeaderExtras): number {
+  if ((attestation ?? onChain) !== undefined) return 10;
   if ((local.maxHtlcOutputs ?? remote?.maxHtlcOutputs) !== undefined) return 8;
-  return hasNotes ? 7 : 1;
+  return notes === undefined ? 1 : 7;
 }
 
 /** This many entries are read at a time. Then other tasks of the process have their turn. */
