@@ -1,5 +1,4 @@
 import { equals } from 'uint8arrays';
-import type { SideParameters } from '../../../machines/channel/data.ts';
 import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
@@ -7,15 +6,23 @@ import { encodeJson } from '../../../protocols/json.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import { CommitmentLog, differenceOf, inOrder, type LogDifference, type LoggedCommitment } from './commitment-log.ts';
 import type { Committed } from './committed.ts';
+import type { Outside } from './grading/grade.ts';
+import { jointStory, type JointStory } from './grading/joint-story.ts';
+import { areTwoEnds } from './grading/ownership.ts';
 import type { AuditHeader } from './header.ts';
-import type { AuditReport } from './report.ts';
+import type { ChainFindings } from './on-chain/findings.ts';
+import { gradedOf, reportOf, type Audited, type AuditReport } from './report.ts';
+import { asJson, type AsJson } from './story/types.ts';
 import type { VerifyOptions } from './verify.ts';
 
 /** Verifies one file. */
 export type Verify = (options: VerifyOptions) => AuditReport;
 
-/** Says whether both sides' exports of one channel agree. */
-export interface CompareReport {
+/**
+ * Says whether both sides' exports of one channel agree. It has their joint story if the files claim to be the two ends
+ * of one channel, and at least one of them is sound.
+ */
+export interface CompareReport extends Partial<AsJson<JointStory>> {
   readonly agrees: boolean;
   readonly files: readonly [AuditReport, AuditReport];
   /** The commitments of each side that both files have. */
@@ -81,6 +88,7 @@ export interface VerifiedFile {
   readonly report: AuditReport;
   /** Undefined if the header is wrong. */
   readonly header: AuditHeader | undefined;
+  readonly audited: Audited;
   /** The file ends where another attempt of a dual funding may still confirm, so its header may name a losing one. */
   readonly isUnsettled: boolean;
   readonly logs: Readonly<Record<Side, CommitmentLog>>;
@@ -90,33 +98,47 @@ type Pair = readonly [VerifiedFile, VerifiedFile];
 
 export function verifiedFile(verify: Verify): VerifiedFile {
   const logs = { local: new CommitmentLog(), remote: new CommitmentLog() };
-  let header: AuditHeader | undefined;
+  let audited: Audited | undefined;
   let isUnsettled = false;
   const report = verify({
     onEntry: (_entry, { data }) => void (isUnsettled = isDualFundingPending(data) || data.seeksFunding === true),
-    onHeader: (read) => void (header = read),
+    onAudited: (all) => void (audited = all),
     onCommitted: (each) => logs[each.owner].add(each),
   });
+  if (audited === undefined) throw new RangeError('the verifier must pass on its options');
+  const { header } = audited;
   for (const log of Object.values(logs)) log.isCutShort = header?.firstSequence !== 0;
-  return { verify, report, header, isUnsettled, logs };
+  return { verify, report, header, audited, isUnsettled, logs };
 }
 
 /** Verifies both files, and compares the commitments in one with those in the other. */
 export const compareAudits = ([one, other]: readonly [Verify, Verify]): CompareReport =>
   compareVerified([verifiedFile(one), verifiedFile(other)]);
 
-export function compareVerified(pair: Pair): CompareReport {
-  const files = [pair[0].report, pair[1].report] as const;
+export function compareVerified(pair: Pair, chain?: ChainFindings): CompareReport {
+  const [one, other] = [pair[0].audited, pair[1].audited];
+  const beside = ({ header, signatures, sound }: Audited): Outside => ({
+    chain,
+    peer: header && signatures && { header, signatures, sound },
+  });
+  const [a, b] = [pair[0].header, pair[1].header];
+  const isOneChannel = a && b && same(a.channelId, b.channelId) && !same(a.localNodeId, b.localNodeId);
+  const joint = isOneChannel ? jointStory([gradedOf(one, beside(other)), gradedOf(other, beside(one))]) : undefined;
+  const { agrees, ...rest } = compareCommitments(pair);
+  const files = [reportOf(one, beside(other)), reportOf(other, beside(one))] as const;
+  return { agrees, ...(joint && asJson(joint)), files, ...rest };
+}
+
+function compareCommitments(pair: Pair): Pick<CompareReport, 'agrees' | 'compared' | 'divergence' | 'failure'> {
   const failure = failureOf(pair);
-  if (failure !== undefined) return { agrees: false, files, compared: [], failure };
+  if (failure !== undefined) return { agrees: false, compared: [], failure };
   const sides = [sideOf(pair, 0), sideOf(pair, 1)] as const;
   const compared = sides.map(rangeOf);
   const found = firstDifference(sides);
-  if (found !== undefined) return { agrees: false, files, compared, divergence: divergenceOf(pair, found) };
+  if (found !== undefined) return { agrees: false, compared, divergence: divergenceOf(pair, found) };
   if (compared.every(({ first }) => first === undefined)) {
     return {
       agrees: false,
-      files,
       compared,
       failure: {
         code: 'audit_no_overlap',
@@ -124,7 +146,10 @@ export function compareVerified(pair: Pair): CompareReport {
       },
     };
   }
-  return { agrees: true, files, compared };
+  const [one, other] = pair.map(({ report }) => report.transactions?.find(({ role }) => role === 'close')?.txid);
+  if (one === undefined || other === undefined || one === other) return { agrees: true, compared };
+  const reason = `the files name different closing transactions, ${one} and ${other}. At most one of them is confirmed, and --chain shows which`;
+  return { agrees: false, compared, failure: { code: 'audit_divergence', reason } };
 }
 
 function failureOf(pair: Pair): CompareReport['failure'] {
@@ -145,8 +170,7 @@ function failureOf(pair: Pair): CompareReport['failure'] {
   }
   // Each file is signed only with its own node's keys. So the node could have invented the other end's keys.
   const isOneChannel =
-    same([keysOf(mine.local), keysOf(mine.remote)], [keysOf(theirs.remote), keysOf(theirs.local)]) &&
-    mine.isOpener !== theirs.isOpener &&
+    areTwoEnds(mine, theirs) &&
     (pair.some(({ isUnsettled }) => isUnsettled) ||
       same([mine.funding, mine.fundingSatoshis], [theirs.funding, theirs.fundingSatoshis]));
   return isOneChannel
@@ -183,14 +207,6 @@ function failureOfOneEnd([a, b]: Pair, nodeId: string): CompareReport['failure']
     reason: `${both}, and have two versions of a commitment ${difference.number}. So that node has changed its journal, or continued from an old copy of it`,
   };
 }
-
-const keysOf = ({
-  fundingPubkey,
-  revocationBasepoint,
-  paymentBasepoint,
-  delayedPaymentBasepoint,
-  htlcBasepoint,
-}: SideParameters) => [fundingPubkey, revocationBasepoint, paymentBasepoint, delayedPaymentBasepoint, htlcBasepoint];
 
 const otherChannel = (reason: string): CompareReport['failure'] => ({ code: 'audit_other_channel', reason });
 const mixUp = (reason: string): CompareReport['failure'] => ({ code: 'audit_other_channel', reason, isMixUp: true });

@@ -138,7 +138,9 @@ export const headerLine = (text: string, { funding, node }: HeaderSignatures): s
 const MAX_HEADER_BYTES = 1_000_000;
 
 /** Reads the first line, which must be signed with both keys of the node. Throws `AuditError`. */
-export function readHeader(line: string): AuditHeader {
+export const readHeader = (line: string): AuditHeader => readSignedHeader(line).header;
+
+export function readSignedHeader(line: string): { header: AuditHeader; signatures: HeaderSignatures } {
   if (line.length > MAX_HEADER_BYTES) throw notOne(`its first line is longer than ${MAX_HEADER_BYTES} bytes`);
   const { header, signatures } = parts(line);
   if (!READ_VERSIONS.includes(header.version)) {
@@ -164,7 +166,7 @@ export function readHeader(line: string): AuditHeader {
     throw new AuditError('audit_signature', 'the header is not signed by the node that it names');
   if (!secp256k1.verify(funding, hash, read.local.fundingPubkey))
     throw new AuditError('audit_signature', 'the header is not signed by the funding key that it names');
-  return read;
+  return { header: read, signatures: { funding, node } };
 }
 
 function parts(line: string): { readonly header: Readonly<Record<string, unknown>>; readonly signatures: unknown } {

@@ -1,7 +1,8 @@
 /** Checks any number of audit files together. The viewer and `runnel audit report` share this. */
-import { compareVerified, verifiedFile, type CompareReport, type Verify } from './compare.ts';
+import { compareVerified, verifiedFile, type CompareReport, type VerifiedFile, type Verify } from './compare.ts';
+import type { ChainFindings } from './on-chain/findings.ts';
 import { isContradiction } from './report-words.ts';
-import type { AuditReport } from './report.ts';
+import { reportOf, type AuditReport } from './report.ts';
 
 export interface Comparison {
   /** The places of the two files among those that were given. */
@@ -10,7 +11,7 @@ export interface Comparison {
 }
 
 export interface Judgement {
-  /** One report for each file, in their order. */
+  /** One report for each file, in their order. Its grades take the file of the channel's other end into account. */
   readonly reports: readonly AuditReport[];
   readonly comparisons: readonly Comparison[];
 }
@@ -19,18 +20,23 @@ export interface Judgement {
  * Verifies each file, and compares it with every other file of its channel. Throws `AuditError` if a file is no audit
  * file.
  */
-export function judgeFiles(verifiers: readonly Verify[]): Judgement {
-  const files = verifiers.map(verifiedFile);
+export const judgeFiles = (verifiers: readonly Verify[], chain?: ChainFindings): Judgement =>
+  judgeVerified(verifiers.map(verifiedFile), chain);
+
+export function judgeVerified(files: readonly VerifiedFile[], chain?: ChainFindings): Judgement {
+  const reports = files.map(({ audited }) => reportOf(audited, { chain }));
   const comparisons: Comparison[] = [];
   for (const [place, one] of files.entries()) {
     const channelId = one.report.channel?.channelId;
     for (const [otherPlace, other] of files.entries()) {
       if (otherPlace <= place || channelId === undefined || other.report.channel?.channelId !== channelId) continue;
-      const report = compareVerified([one, other]);
+      const report = compareVerified([one, other], chain);
+      if (report.verdict !== undefined && (files.length === 2 || report.agrees))
+        [reports[place], reports[otherPlace]] = report.files;
       // Among many files, several exports of one end and exports of different times are no mistake.
       if (files.length === 2 || report.agrees || isContradiction(report))
         comparisons.push({ places: [place, otherPlace], report });
     }
   }
-  return { reports: files.map(({ report }) => report), comparisons };
+  return { reports, comparisons };
 }

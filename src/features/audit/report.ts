@@ -11,11 +11,14 @@ import { networkOf } from '../../bitcoin/chain/chain-hashes.ts';
 import { isoTime } from '../../common/iso-time.ts';
 import type { ChannelReplay } from '../../lightning/channels/replay.ts';
 import { settlementOf, type Settlement } from '../../lightning/channels/settlement.ts';
-import type { AuditHeader } from './header.ts';
+import { grade, type Graded, type Outside } from './grading/grade.ts';
+import { assessFaulty, gradedStory } from './grading/graded-story.ts';
+import type { GradedStory, SoundFile, Verdict } from './grading/types.ts';
+import type { AuditHeader, HeaderSignatures } from './header.ts';
+import type { ChannelTransaction } from './on-chain/transactions.ts';
 import type { AuditedFunding, SpliceRecord } from './splice-record.ts';
 import type { ChannelFacts } from './story/record.ts';
-import { storyOf } from './story/story.ts';
-import { asJson, type AsJson, type ChannelStory } from './story/types.ts';
+import { asJson, type AsJson, type Claim } from './story/types.ts';
 import type { Checked } from './tally.ts';
 
 /**
@@ -24,8 +27,14 @@ import type { Checked } from './tally.ts';
  */
 export interface AuditReport {
   readonly holds: boolean;
-  /** What happened up to the last valid entry, and where the money went. */
-  readonly story?: AsJson<ChannelStory>;
+  /** Absent if the file has a fault. */
+  readonly verdict?: Verdict;
+  /** What happened up to the last valid entry, and where the money went. Its `headline` has no grade. */
+  readonly story?: AsJson<GradedStory>;
+  /** The channel's confirmed transactions. Absent if the file has a fault. */
+  readonly transactions?: readonly ChannelTransaction[];
+  /** Present if the transactions were looked up in the chain. */
+  readonly chain?: { readonly tipHeight: number; readonly hasAllTransactions: boolean };
   readonly channel?: AuditedChannel;
   /** The funding outputs of a spliced or dual-funded channel, oldest first, as of the last valid entry. */
   readonly fundings?: readonly AuditedFunding[];
@@ -87,6 +96,8 @@ export interface AuditFailure {
 
 export interface Audited {
   readonly header: AuditHeader | undefined;
+  readonly signatures: HeaderSignatures | undefined;
+  readonly sound: SoundFile | undefined;
   readonly replay: ChannelReplay | undefined;
   readonly splices: SpliceRecord;
   readonly facts: ChannelFacts | undefined;
@@ -97,12 +108,21 @@ export interface Audited {
   readonly failure: AuditFailure | undefined;
 }
 
-export function reportOf(audited: Audited): AuditReport {
+export const gradedOf = ({ sound }: Audited, outside: Outside): Graded | undefined => sound && grade(sound, outside);
+
+export function reportOf(audited: Audited, outside: Outside = {}): AuditReport {
   const { header, replay, splices, facts, checked, times, isPeerProven, failure } = audited;
   const { fundings } = splices;
+  const graded = gradedOf(audited, outside);
+  const assessed = graded?.assessed ?? (facts && failure && assessFaulty(facts, header?.notes, failure));
+  const transactions = graded?.file.transactions ?? [];
   return {
     holds: failure === undefined,
-    ...(facts && { story: asJson(storyOf(facts, header?.notes, failure)) }),
+    ...(graded && { verdict: graded.verdict, transactions }),
+    ...(assessed && { story: asJson(gradedStory(assessed, header?.notes)) }),
+    ...(graded?.chain && {
+      chain: { tipHeight: graded.chain.tipHeight, hasAllTransactions: transactions.every((each) => each.isConfirmed) },
+    }),
     ...(header && { channel: channelOf({ ...header, ...splices.present }, replay?.data.shortChannelId) }),
     ...(splices.hasContributions && { fundings }),
     ...(replay && failure === undefined && { state: stateOf(replay) }),
@@ -119,10 +139,7 @@ export function reportOf(audited: Audited): AuditReport {
       }),
     checked,
     // This list is empty for a file with a fault.
-    notChecked:
-      header === undefined || replay === undefined || failure !== undefined
-        ? []
-        : [...notChecked(header, replay.data, isPeerProven), ...splices.notChecked],
+    notChecked: graded === undefined ? [] : [...notChecked(graded, isPeerProven), ...splices.notChecked],
     ...(failure && { failure }),
   };
 }
@@ -172,31 +189,34 @@ function signedBalances(data: ChannelData, htlcs: HtlcRows): Settlement {
   return { localMsat: toLocalMsat, remoteMsat: toRemoteMsat, pending: [...htlcs.rows()] };
 }
 
-function notChecked(
-  header: AuditHeader,
-  { isRecovered, localCommitmentNumber, remoteRevocations, fundingSpend, outputs }: ChannelData,
-  isPeerProven: boolean,
-): string[] {
-  const { firstSequence, withheld, remoteNodeId, chainHash, notes } = header;
+function notChecked({ file, assessed, verdict, chain }: Graded, isAnnounced: boolean): string[] {
+  const { isRecovered, localCommitmentNumber, remoteRevocations, fundingSpend } = file.facts.snapshot.data;
+  const { firstSequence, withheld, remoteNodeId, chainHash, notes } = file.header;
+  const isEstablished = (claim: Claim): boolean =>
+    assessed.sentences.some((each) => each.claim === claim && each.grade !== 'stated');
   return [
-    ...(isPeerProven
+    ...(isAnnounced || verdict.isPeerProven
       ? []
       : [
-          `that the peer is ${hexOf(remoteNodeId)}, and that the network is ${networkOf(chainHash) ?? 'the one in the header'}: no announcement in the file has a signature of that node, ` +
+          `that the peer is ${hexOf(remoteNodeId)}, and that the network is ${networkOf(chainHash) ?? 'the one in the header'}: nothing in the file has a signature of that node's key, ` +
             "so the author of the file could have invented the peer's keys. Compare it with the peer's own export (runnel audit compare)",
         ]),
-    'that the funding transaction and the transaction that spends it are confirmed, and at which heights: check this with a block explorer or with a node of your own',
-    ...(fundingSpend === undefined
-      ? []
-      : [
-          'whose commitment closed the channel, whether it was revoked, and who owns each output of the close: ' +
-            "no signature of the peer says which side owns the basepoints, secrets and shutdown scripts. Compare with the peer's own export",
-        ]),
-    ...(outputs.some(({ spend }) => spend !== undefined)
+    ...(chain === undefined
       ? [
-          'the sweeps and penalties after the close, and their fees: their signatures are not checked, so look them up on the chain',
+          'that the funding transaction, the close, the sweeps and penalties are confirmed, and at which heights: --chain checks this',
         ]
       : []),
+    ...(fundingSpend === undefined || isEstablished('closingTransaction')
+      ? []
+      : [
+          'whose commitment closed the channel, and whether it was revoked: ' +
+            "that needs the peer's signature for its basepoints, and the chain for a commitment of this node",
+        ]),
+    ...(fundingSpend === undefined || isEstablished('shares')
+      ? []
+      : [
+          "who got each output of the close: that needs the chain with all sweeps and penalties, and the peer's own export for its shutdown scripts and its sweeps",
+        ]),
     'facts that the peer has not signed: the times, the requests of the user, and messages of the peer that no later signature covers',
     ...(notes === undefined
       ? []

@@ -73,7 +73,7 @@ const misread = (reason: string): AuditError =>
  * Checks by Bitcoin's own rules that a transaction can spend the funding output. Both nodes must have signed it then,
  * so neither could have invented it. Throws `AuditError`.
  */
-function expectSignedOn({ fundingSpend, funding, fundingSatoshis, local, remote }: ChannelData): void {
+export function expectSignedOn({ fundingSpend, funding, fundingSatoshis, local, remote }: ChannelData): void {
   if (fundingSpend === undefined) return;
   if (funding === undefined || remote === undefined) throw unsigned('there is no funding output yet');
   const transaction = readSpend(fundingSpend.transaction);

@@ -6,7 +6,7 @@ import {
   staticChannelId,
   staticChannelOf,
 } from '../../../machines/channel/connection/recovering.ts';
-import { negotiated } from '../../../machines/channel/context.ts';
+import { fundingOf, negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { firstContributions } from '../../../machines/channel/dual-funding/funding-views.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
@@ -31,9 +31,12 @@ import { readEntryLine } from './entry-line.ts';
 import { AuditError } from './errors.ts';
 import { expectProven } from './first-checkpoint.ts';
 import { checkGossip, isPeerProven } from './gossip.ts';
-import { readHeader, type AuditHeader } from './header.ts';
+import type { SoundFile } from './grading/types.ts';
+import { readSignedHeader, type AuditHeader, type HeaderSignatures } from './header.ts';
 import type { Line } from './lines.ts';
-import { reportOf, type AuditReport } from './report.ts';
+import { resolutionOf } from './on-chain/resolution.ts';
+import { transactionsOf } from './on-chain/transactions.ts';
+import { reportOf, type Audited, type AuditReport } from './report.ts';
 import { expectSigned } from './spend.ts';
 import { SpliceRecord } from './splice-record.ts';
 import { StoryRecord } from './story/record.ts';
@@ -55,6 +58,8 @@ export interface VerifyOptions {
   readonly onCommitted?: (committed: Committed) => void;
   /** Called at the end, with the balances over the entries that hold. */
   readonly onPlot?: (plot: BalancePlot) => void;
+  /** Called at the end, with all that is needed to grade the story again when there is more evidence. */
+  readonly onAudited?: (audited: Audited) => void;
 }
 
 /** Progress is reported after this many entries. */
@@ -101,7 +106,12 @@ class Audit {
   readonly #splices = new SpliceRecord();
   readonly #story = new StoryRecord();
   readonly #options: VerifyOptions;
+  #signatures: HeaderSignatures | undefined;
   #isPeerProven = false;
+  #firstCommitment: Committed | undefined;
+  /** Our latest commitment, on each funding output. */
+  #lastCommitments: Committed[] = [];
+  #sound: SoundFile | undefined;
   /** The entry that is being checked. */
   #entry: JournalEntry | undefined;
   #times: { readonly firstMs: number; readonly lastMs: number } | undefined;
@@ -111,7 +121,7 @@ class Audit {
   }
 
   begin(line: string): void {
-    this.header = readHeader(line);
+    ({ header: this.header, signatures: this.#signatures } = readSignedHeader(line));
     const { attestation } = this.header;
     if (attestation !== undefined && !isAttestedByPeer(this.header, attestation))
       throw new AuditError('audit_signature', "the peer's attestation is not a signature of the channel in the header");
@@ -141,6 +151,7 @@ class Audit {
     expectWhole(data);
     for (const committed of commitments) {
       expectConserved(committed.request.spec, committed.built);
+      this.#note(committed, header);
       this.#options.onCommitted?.(committed);
     }
     this.#story.take(entry, this.#replay);
@@ -167,6 +178,30 @@ class Audit {
     const channel = negotiated(data);
     this.tally.counts.gossipSignatures += checkGossip(header.gossip, channel);
     this.#isPeerProven = isPeerProven(header.gossip, channel) || this.#splices.wasPeerProven;
+    const { facts } = this.#story;
+    if (facts === undefined) throw new RangeError('a file has at least one entry');
+    const resolution = resolutionOf(data, facts.spends);
+    const lastCommitment = this.#lastCommitments.findLast(
+      ({ built: { parameters } }) =>
+        equals(parameters.fundingTxid, fundingOf(channel).txid) &&
+        equals(parameters.remoteFundingPubkey, channel.remote.fundingPubkey),
+    );
+    this.#sound = {
+      header,
+      facts,
+      resolution,
+      transactions: transactionsOf(data, resolution, header.onChain),
+      firstCommitment: this.#firstCommitment,
+      lastCommitment,
+    };
+  }
+
+  #note(committed: Committed, { funding }: AuditHeader): void {
+    if (committed.owner === 'remote') return;
+    const { commitmentNumber, parameters } = committed.built;
+    if (this.#lastCommitments[0]?.built.commitmentNumber !== commitmentNumber) this.#lastCommitments = [];
+    this.#lastCommitments.push(committed);
+    if (commitmentNumber === 0 && equals(parameters.fundingTxid, funding.txid)) this.#firstCommitment ??= committed;
   }
 
   /**
@@ -187,8 +222,10 @@ class Audit {
     const timeMs = this.#entry?.time ?? 0;
     const entry = this.#entry && { timeMs, timeIso: isoTime(timeMs), text: entryWords(this.#entry) };
     this.#options.onPlot?.(this.#story.plot);
-    return reportOf({
+    const audited: Audited = {
       header: this.header,
+      signatures: this.#signatures,
+      sound: this.#sound,
       replay: entries > 0 ? this.#replay : undefined,
       splices: this.#splices,
       facts: this.#story.facts,
@@ -196,7 +233,9 @@ class Audit {
       times: this.#times,
       isPeerProven: this.#isPeerProven,
       failure: failure && { ...failure, ...(sequence !== undefined && { sequence }), ...(entry && { entry }) },
-    });
+    };
+    this.#options.onAudited?.(audited);
+    return reportOf(audited);
   }
 }
 

@@ -5,6 +5,7 @@ import { txidsOf } from '../../api/search/channel-txids.ts';
 import type { Verify } from '../../features/audit/compare.ts';
 import { judgeFiles, type Judgement } from '../../features/audit/judge-files.ts';
 import { linesOf } from '../../features/audit/lines.ts';
+import type { ChainFindings } from '../../features/audit/on-chain/findings.ts';
 import type { AuditReport } from '../../features/audit/report.ts';
 import { asJson, type AsJson, type BalancePlot } from '../../features/audit/story/types.ts';
 import { verifyLines } from '../../features/audit/verify.ts';
@@ -23,7 +24,11 @@ export interface Verdict extends Judgement {
 }
 
 /** `onProgress` gets a number from 0 to 1. Throws `AuditError`. */
-export function checkFiles(files: readonly Uint8Array[], onProgress: (done: number) => void): Verdict {
+export function checkFiles(
+  files: readonly Uint8Array[],
+  onProgress: (done: number) => void,
+  chain?: ChainFindings,
+): Verdict {
   const checked: CheckedFile[] = [];
   const given = files.map((bytes, index): Verify => (options) => {
     const list = new PaymentList();
@@ -33,6 +38,7 @@ export function checkFiles(files: readonly Uint8Array[], onProgress: (done: numb
     const report = verifyLines(linesOf([bytes]), bytes.length, {
       ...options,
       onEntry(entry, channel) {
+        options.onEntry?.(entry, channel);
         list.take(entry, channel);
         data = channel.data;
       },
@@ -47,7 +53,7 @@ export function checkFiles(files: readonly Uint8Array[], onProgress: (done: numb
     };
     return report;
   });
-  return { ...judgeFiles(given), files: checked };
+  return { ...judgeFiles(given, chain), files: checked };
 }
 
 /** Marks the place at which the plot of a faulty file ends. */

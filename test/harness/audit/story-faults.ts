@@ -4,12 +4,11 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
 import { auditLines, verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import type { AuditReport } from '../../../src/features/audit/report.ts';
-import type { Party } from '../../../src/features/audit/story/types.ts';
+import type { AsJson, ChannelStory, Party } from '../../../src/features/audit/story/types.ts';
 import { closingOf, duesOf, sweepsOf, type Facts } from '../endings/books.ts';
 import { both, other, type Who } from '../endings/table.ts';
 
-export type Story = NonNullable<AuditReport['story']>;
+export type Story = AsJson<ChannelStory>;
 
 export const shareMsat = ({ flow }: Story, party: Party): bigint =>
   BigInt(flow?.shares.find((share) => share.party === party)?.amountMsat ?? 0);
@@ -53,16 +52,18 @@ function faultsAt(mesh: Mesh, facts: Facts, who: Who): string[] {
     miners: mesh.chain.feeSat(closing) + feesSat,
   };
   const { closing: kind, by } = facts.end;
-  const closer = by === who ? 'This node' : 'The peer';
+  const closer = by === who ? 'this node' : 'the peer';
   const words =
-    { mutual: `${closer} asked to close`, revoked: 'The peer cheated' }[kind as string] ?? `${closer} force closed`;
+    { mutual: `${closer} asked to close`, revoked: 'the peer cheated' }[kind as string] ?? `${closer} force closed`;
   const text = story.sentences.map((sentence) => sentence.text).join(' ');
   return [
     ...Object.entries(expected).flatMap(([party, amountSat]) =>
       shareMsat(story, party as Party) === amountSat * 1_000n ? [] : `${party} should get ${amountSat} sat`,
     ),
     ...(missingMsat(story) === 0n ? [] : ['the shares do not add up']),
-    ...(text.includes(words) || text.includes('but the peer broadcast') ? [] : [`it should say “${words}”`]),
+    ...(text.includes(words) || text.includes('but its commitment did not confirm')
+      ? []
+      : [`it should say “${words}”`]),
   ].map((fault) => `the story of the ${who}: ${fault}, in “${text}”`);
 }
 

@@ -17,8 +17,10 @@ beforeEach(makeFolder);
 afterEach(stop);
 
 const MAX_LINES = 12;
-const expectShort = (text: string): void =>
-  expect(text.trimEnd().split('\n').length, text).toBeLessThanOrEqual(MAX_LINES);
+/** An audit has a verdict, both node ids, two txids and a graded story. It must fit on one screen. */
+const MAX_AUDIT_LINES = 24;
+const expectShort = (text: string, maxLines = MAX_LINES): void =>
+  expect(text.trimEnd().split('\n').length, text).toBeLessThanOrEqual(maxLines);
 
 it('answers briefly from a payment to its audit, and in full with --verbose', async () => {
   const mesh = await meshFor({
@@ -28,10 +30,10 @@ it('answers briefly from a payment to its audit, and in full with --verbose', as
     ],
   });
   const environment = { RUNNEL_HOST: mesh.alice.url, RUNNEL_TOKEN: mesh.alice.token };
-  async function check(args: string[], summary: RegExp, details: RegExp): Promise<void> {
+  async function check(args: string[], summary: RegExp, details: RegExp, maxLines?: number): Promise<void> {
     const { stdout, stderr } = await run(args, { environment });
     expect(stdout, stderr).toMatch(summary);
-    expectShort(stdout);
+    expectShort(stdout, maxLines);
     expect(stdout).not.toMatch(details);
     expect((await run([...args, '--verbose'], { environment })).stdout).toMatch(details);
   }
@@ -55,8 +57,9 @@ it('answers briefly from a payment to its audit, and in full with --verbose', as
   await run(['audit', 'export', 'bob', '--out', file], { environment });
   await check(
     ['audit', 'verify', file],
-    /^Everything in the file is correct[^]*closed cooperatively[^]*The aliases and the chain were not checked/,
+    /^PROVEN BY SIGNATURES: Both sides signed a cooperative close[^]*The chain was not checked[^]*any alias/,
     /funding key/,
+    MAX_AUDIT_LINES,
   );
 });
 

@@ -1,6 +1,5 @@
 /** Renders audits for people. */
 import { satCell } from '../../../cli/render/cells.ts';
-import { nodeName } from '../../../cli/render/names.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import { localTime } from '../../../common/local-time.ts';
@@ -9,10 +8,11 @@ import { harmless, list, paragraph, section, table } from '../../../common/text.
 import type { Output } from '../../all/contract.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../compare.ts';
 import type { Judgement } from '../judge-files.ts';
-import { headlineOf, headlineOfAll } from '../report-words.ts';
+import { headlineOfAll, isOffChain } from '../report-words.ts';
 import type { AuditReport } from '../report.ts';
 import type { AuditedFunding } from '../splice-record.ts';
 import type { StreamProof } from '../stream-proof.ts';
+import { offChainText, partiesText, sentencesText, storyText, topText, transactionsText } from './story-text.ts';
 
 export function renderExport({ channelId, first, numEntries, headHash, numWithheld }: Output<'audit'>): string {
   const facts = list({ channel: channelId, entries: `${first} to ${first + numEntries - 1}`, 'last hash': headHash });
@@ -44,58 +44,44 @@ export function renderProof(proof: StreamProof): string {
   ].join('\n\n');
 }
 
-/** A caveat that names a node id or a txid says that the file's author could have invented that peer or that splice. */
-const NAMES_AN_ID = /[0-9a-f]{64}/;
+/** This caveat says that the exporter could have invented a splice. */
+const INVENTED_SPLICE = /^that the peer signed the splice/;
 /** This caveat says that the file omits the latest entries, so the balances in its story may be out of date. */
 const OMITS_ENTRIES = /^\d+ entries from /;
 
-/** The story has already put an unusual alias in quotes, and `nodeName` adds its own. */
-const partyName = (nodeId: string, alias: string | undefined): string =>
-  nodeName(nodeId, alias?.replace(/^“(.*)”$/, '$1'));
-
 /** Renders the verdict and the story. Of the caveats, it includes those about a possible forgery or omitted entries. */
 export function briefReport(report: AuditReport): string {
-  const { failure, story, channel, notChecked } = report;
-  const parties =
-    channel &&
-    `${partyName(channel.nodeId, story?.aliases?.node)}, with ${partyName(channel.peerId, story?.aliases?.peer)}`;
-  const unchecked = story?.aliases ? 'The aliases and the chain were' : 'The chain was';
-  return [
-    headlineOf(report),
+  const { failure, story, notChecked, verdict } = report;
+  const warnings = notChecked
+    .filter((each) => INVENTED_SPLICE.test(each) || OMITS_ENTRIES.test(each))
+    .map((each) => paragraph(`Not proven: ${each}.`));
+  const hint = verdict === undefined ? [] : ['--verbose shows the evidence for each sentence.'];
+  return parts([
+    topText(report, verdict, report.holds && !isOffChain(report)),
     failure && section('WHAT IS WRONG', failureText(failure)),
-    channel &&
-      `Channel ${channel.shortChannelId ?? channel.channelId.slice(0, 16)} on ${channel.network}, exported by ${parties}:`,
-    story && storyText(story).replace(/^/gm, '  '),
-    ...notChecked
-      .filter((each) => NAMES_AN_ID.test(each) || OMITS_ENTRIES.test(each))
-      .map((each) => paragraph(`Not proven: ${each}.`)),
-    notChecked.length > 0 &&
-      `${unchecked} not checked. --verbose lists all ${notChecked.length} facts that the file cannot prove.`,
-  ]
-    .filter(Boolean)
-    .join('\n');
+    offChainText([report]),
+    partiesText(report),
+    story && [storyText(story, false), ...warnings, ...hint].join('\n'),
+  ]);
 }
 
 export function renderReport(report: AuditReport): string {
-  const { holds, failure, notChecked } = report;
-  const parts = [
-    headlineOf(report),
-    ...(failure ? [section('WHAT IS WRONG', failureText(failure))] : []),
-    ...(report.story ? [section('WHAT HAPPENED', storyText(report.story))] : []),
+  const { holds, failure, notChecked, verdict, story, fundings, transactions = [] } = report;
+  return parts([
+    topText(report, verdict, holds && !isOffChain(report)),
+    failure && section('WHAT IS WRONG', failureText(failure)),
+    offChainText([report]),
+    partiesText(report),
+    story && section('WHAT HAPPENED', storyText(story, true)),
     ...channelText(report),
-    ...(report.fundings ? [section('FUNDING OUTPUTS', fundingsText(report.fundings))] : []),
-    section(holds ? 'WHAT IS CORRECT' : 'WHAT IS CORRECT BEFORE THAT', checkedText(report)),
-    ...(notChecked.length > 0
-      ? [section('WHAT THIS DOES NOT PROVE', notChecked.map((each) => `- ${each}`).join('\n'))]
-      : []),
-  ];
-  return parts.join('\n\n');
+    fundings && section('FUNDING OUTPUTS', fundingsText(fundings)),
+    transactions.length > 0 && section('TRANSACTIONS', transactionsText(transactions)),
+    section(holds ? 'WHAT WAS CHECKED' : 'WHAT WAS CHECKED BEFORE THAT', checkedText(report)),
+    notChecked.length > 0 && section('WHAT THIS DOES NOT PROVE', notChecked.map((each) => `- ${each}`).join('\n')),
+  ]);
 }
 
-function storyText({ headline, sentences, caveat }: NonNullable<AuditReport['story']>): string {
-  const items = sentences.map(({ text }) => `- ${paragraph(text).replaceAll('\n', '\n  ')}`);
-  return [`${headline}.`, ...items, ...(caveat === undefined ? [] : [paragraph(caveat)])].join('\n');
-}
+const parts = (texts: readonly (string | false | undefined)[]): string => texts.filter(Boolean).join('\n\n');
 
 function failureText({ sequence, line, code, reason, entry }: NonNullable<AuditReport['failure']>): string {
   return list({
@@ -108,9 +94,10 @@ function failureText({ sequence, line, code, reason, entry }: NonNullable<AuditR
   });
 }
 
-function channelText({ channel, state, entries }: AuditReport): string[] {
+function channelText({ channel, state, entries, transactions = [] }: AuditReport): string[] {
   if (channel === undefined) return [];
-  const when = state?.lifecycle === 'closing' || state?.lifecycle === 'closed' ? ' at the close' : '';
+  // After the close, the story has the amounts that each side really got.
+  const hasBalances = transactions.every(({ role }) => role !== 'close');
   const facts = list({
     channel: channel.channelId,
     'short channel id': channel.shortChannelId,
@@ -127,13 +114,14 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
     ...(entries && {
       entries: `${entries.first} to ${entries.last}, from ${localTime(entries.firstTimeMs)} to ${localTime(entries.lastTimeMs)}`,
     }),
-    ...(state && {
-      'state at the end': lifecycleText(state.lifecycle),
-      [`node's balance${when}`]: formatMsat(BigInt(state.localMsat)),
-      [`peer's balance${when}`]: formatMsat(BigInt(state.remoteMsat)),
-      'in HTLCs': formatMsat(BigInt(state.inHtlcsMsat)),
-      'pending HTLCs': state.pendingHtlcs,
-    }),
+    'state at the end': state && lifecycleText(state.lifecycle),
+    ...(state &&
+      hasBalances && {
+        "node's balance": formatMsat(BigInt(state.localMsat)),
+        "peer's balance": formatMsat(BigInt(state.remoteMsat)),
+        'in HTLCs': formatMsat(BigInt(state.inHtlcsMsat)),
+        'pending HTLCs': state.pendingHtlcs,
+      }),
   });
   return [section('CHANNEL', facts)];
 }
@@ -177,30 +165,37 @@ function checkedText({ checked }: AuditReport): string {
 export function renderJudgement(judgement: Judgement, names: readonly string[]): string {
   const { reports, comparisons } = judgement;
   const compared = new Set(comparisons.flatMap(({ places }) => places));
-  const parts = [
+  const pieces = [
     ...comparisons.map(({ places: [one, other], report }) => {
       const pair = [names[one] ?? '', names[other] ?? ''] as const;
-      return { title: pair.join(' and '), text: renderCompare(report, pair) };
+      return { title: pair.join(' and '), text: renderCompare(report, pair, true) };
     }),
     ...reports.flatMap((report, place) =>
       compared.has(place) ? [] : [{ title: names[place] ?? '', text: renderReport(report) }],
     ),
   ];
-  if (reports.length <= 2 && parts.length === 1) return parts.map(({ text }) => text).join('');
-  return [headlineOfAll(judgement), ...parts.map(({ title, text }) => section(title, text))].join('\n\n');
+  if (reports.length <= 2 && pieces.length === 1) return pieces.map(({ text }) => text).join('');
+  return [headlineOfAll(judgement), ...pieces.map(({ title, text }) => section(title, text))].join('\n\n');
 }
 
-export function renderCompare(report: CompareReport, names: readonly [string, string]): string {
-  const { files, compared, divergence, failure } = report;
+export function renderCompare(report: CompareReport, names: readonly [string, string], hasEvidence = false): string {
+  const { files, compared, divergence, failure, verdict, story, narrator, differences = [] } = report;
   const rows = files.map(({ channel, entries, holds }, index) => [
     names[index],
     channel?.nodeId,
     entries && `${entries.first} to ${entries.last}`,
-    holds ? 'correct' : 'wrong',
+    holds ? 'passes' : 'wrong',
   ]);
-  return [
-    headlineOf(report),
-    ...(failure ? [section('WHY', harmless(failure.reason))] : []),
+  const lead = files[narrator ?? -1];
+  return parts([
+    topText(report, verdict, report.agrees && !files.some(isOffChain)),
+    failure && section('WHY', harmless(failure.reason)),
+    offChainText(files),
+    lead && partiesText(lead),
+    story &&
+      story.sentences.length > 0 &&
+      section('WHAT THE FILES ESTABLISH', sentencesText(story.sentences, hasEvidence)),
+    differences.length > 0 && section('WHAT ONLY ONE FILE SAYS', sentencesText(differences, hasEvidence)),
     ...(divergence ? [section('FIRST DIFFERENCE', divergenceText(divergence))] : []),
     section('FILES', table(['FILE', 'NODE', 'ENTRIES', 'BY ITSELF'], rows, '')),
     ...files.flatMap((file, index) =>
@@ -214,7 +209,7 @@ export function renderCompare(report: CompareReport, names: readonly [string, st
           ),
         ]
       : []),
-  ].join('\n\n');
+  ]);
 }
 
 const rangeRow = ({ ownerId, first, last, onlyOwner, onlyPeer }: ComparedRange) => [

@@ -11,11 +11,12 @@ export const withAliases = (text: string, { node, peer }: Aliases = {}): string 
   );
 
 /** A story quotes no text from its journal, so each "this node" and "the peer" in it means one of the two nodes. */
-export function storyWithAliases(story: ChannelStory, aliases: Aliases): ChannelStory {
+export function storyWithAliases<Story extends ChannelStory>(story: Story, aliases: Aliases): Story {
   if ((aliases.node ?? aliases.peer) === undefined) return story;
   const { headline, sentences, caveat, flow } = story;
   const named = (text: string): string => withAliases(text, aliases);
   return {
+    ...story,
     aliases,
     headline: named(headline),
     sentences: sentences.map((sentence) => ({ ...sentence, text: named(sentence.text) })),

@@ -8,7 +8,7 @@ import { toMsat } from '../../../../protocols/units.ts';
 import { hasLostState, totalOf, wasUsed } from './flow.ts';
 import { endingOf, type Ending, type Payout } from './payouts.ts';
 import type { ChannelFacts } from './record.ts';
-import type { Party, Sentence, Share } from './types.ts';
+import type { Party, Sentence, Share, Statement } from './types.ts';
 import { counted, listed, NAMES, sat, sentence } from './words.ts';
 
 const CAUSES = new Map([
@@ -19,23 +19,30 @@ const CAUSES = new Map([
   ['answer_overdue', ' because the peer did not respond'],
 ]);
 
-function forceClosed(data: ChannelData): string {
-  // A file may have any text as its code, so the story never quotes it.
-  const code = hasForceClosed(data) ? data.failure?.code : undefined;
-  return `this node force closed the channel${code === undefined ? '' : (CAUSES.get(code) ?? ' after a failure')}`;
-}
+/** A file may have any text as its code, so the story never quotes it. */
+const decided = (data: ChannelData): string =>
+  `this node decided to force close${hasForceClosed(data) ? (CAUSES.get(data.failure?.code ?? '') ?? ' after a failure') : ''}`;
 
 const asked = ({ closer }: ChannelFacts): string =>
   closer === undefined ? 'the two sides agreed to close the channel' : `${NAMES[closer]} asked to close the channel`;
 
-/** Has the story's headline, and the sentence about the close if one has begun. */
-export type Standing = readonly [headline: string, text?: string];
+/** Has the story's headline, and the sentences about the close if one has begun. */
+export type Standing = readonly [headline: string, ...close: Statement[]];
 
 export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFunded: boolean): Standing {
+  const { data } = facts.snapshot;
+  const ending = endingOf(data);
+  if (ending === undefined) {
+    const [headline, text] = notEnded(facts, isFunded);
+    return [headline, ['remark', text]];
+  }
+  const block = `the closing transaction confirmed in block ${data.fundingSpend?.blockHeight}`;
+  return [...ended(facts, ending, payouts), ['closingBlock', block]];
+}
+
+function notEnded(facts: ChannelFacts, isFunded: boolean): readonly [headline: string, text?: string] {
   const { snapshot } = facts;
   const { data } = snapshot;
-  const ending = endingOf(data);
-  if (ending !== undefined) return ended(facts, ending, payouts);
   const lifecycle = lifecycleOf(snapshot.value);
   if (lifecycle === 'abandoned') {
     const money = wasUsed(data) ? 'neither side can claim its balance' : 'it never held funds';
@@ -57,7 +64,7 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
   if (lifecycle === 'failed' && data.localSignatures === undefined)
     return ['The channel has failed', 'the channel failed, and this node has no commitment to broadcast'];
   if (lifecycle === 'failed')
-    return ['This node is force closing the channel', `${forceClosed(data)}; its commitment is still unconfirmed`];
+    return ['This node is force closing the channel', `${decided(data)}; its commitment is still unconfirmed`];
   if (isBeforeClose(lifecycle)) {
     const headline = lifecycle === 'normal' ? 'The channel is open' : 'The channel is being opened';
     return isFunded ? [headline] : [headline, 'the funding transaction is still unconfirmed'];
@@ -73,29 +80,30 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
 
 function ended(facts: ChannelFacts, ending: Ending, payouts: readonly Payout[]): Standing {
   const { data } = facts.snapshot;
-  const confirmed = `confirmed in block ${data.fundingSpend?.blockHeight}`;
+  const commitment = `commitment ${data.ending?.commitmentNumber}`;
   const has = (reason: Payout['reason']): boolean => payouts.some((each) => each.reason === reason);
   switch (ending) {
     case 'cooperative':
       return [
         'The channel was closed cooperatively',
-        hasForceClosed(data)
-          ? `${forceClosed(data)}, but a cooperative closing transaction ${confirmed}`
-          : `${asked(facts)}, and the closing transaction ${confirmed}`,
+        hasForceClosed(data) ? ['remark', decided(data)] : ['closeRequest', facts.closer && asked(facts)],
+        ['closingTransaction', 'both sides signed a cooperative close'],
       ];
     case 'ours':
       return [
         has('punished') ? 'This node broadcast a revoked commitment' : 'This node force closed the channel',
-        `${forceClosed(data)}, and its commitment ${confirmed}`,
+        ['remark', hasForceClosed(data) && decided(data)],
+        ['closingTransaction', `this node force closed the channel with its ${commitment}`],
       ];
-    case 'peers':
+    case 'peers': {
       // A peer that fails a channel with zero-fee commitments gets time to broadcast its own.
-      return hasForceClosed(data) && (formatRulesOf(data).hasFeerate || data.failure?.by === 'local')
-        ? [
-            'Both sides force closed the channel',
-            `${forceClosed(data)}, but the peer broadcast its own commitment, which ${confirmed}`,
-          ]
-        : ['The peer force closed the channel', `the peer force closed the channel, and its commitment ${confirmed}`];
+      const isRace = hasForceClosed(data) && (formatRulesOf(data).hasFeerate || data.failure?.by === 'local');
+      return [
+        isRace ? 'Both sides force closed the channel' : 'The peer force closed the channel',
+        ['remark', isRace && `${decided(data)}, but its commitment did not confirm`],
+        ['closingTransaction', `the peer force closed the channel with its ${commitment}`],
+      ];
+    }
     case 'revoked': {
       const claimedSat = data.outputs.find(({ kind }) => kind === 'revoked_to_local')?.amountSat ?? 0n;
       return [
@@ -104,19 +112,22 @@ function ended(facts: ChannelFacts, ending: Ending, payouts: readonly Payout[]):
           : has('punished')
             ? 'The peer cheated, and was punished'
             : 'The peer cheated',
-        `the peer cheated: its balance was ${sat(data.toRemoteMsat)}, but it broadcast a revoked commitment that ` +
-          `gave it ${sat(toMsat(claimedSat))}. That commitment ${confirmed}`,
+        [
+          'closingTransaction',
+          `the peer cheated: it broadcast its revoked ${commitment}, which gave it ${sat(toMsat(claimedSat))}`,
+        ],
+        ['remark', `the peer's last balance before the breach was ${sat(data.toRemoteMsat)}`],
       ];
     }
     case 'ownRevoked':
       return [
         'This node broadcast a revoked commitment',
-        `a commitment that this node had revoked ${confirmed}, so the peer can claim all of its funds`,
+        ['remark', `this node broadcast its revoked ${commitment}, so the peer can claim all of its funds`],
       ];
     case 'unexplained':
       return [
         'An unknown transaction closed the channel',
-        `a transaction that this node does not recognize spent the funding output, and ${confirmed}`,
+        ['remark', 'a transaction that this node does not recognize spent the funding output'],
       ];
   }
 }
@@ -131,10 +142,11 @@ export function outputsSentence(payouts: readonly Payout[]): Omit<Sentence, 'seq
     amount(group, (sum) => `${group.length === 1 ? 'an HTLC' : counted(group.length, 'HTLC')} of ${sum} ${fate}`);
   const lost = of('peer', 'lost');
   const text = listed([
-    amount(of('node', 'punishedByTower'), (sum) => `a watchtower's penalty transaction claimed ${sum} for this node`),
     ...(['node', 'peer'] as const).flatMap((party) => [
-      // A journal does not show whether a node or its watchtower broadcast a penalty transaction.
-      amount(of(party, 'punished'), (sum) => `a penalty transaction claimed ${sum} for ${NAMES[party]}`),
+      amount(
+        [...of(party, 'punished'), ...of(party, 'punishedByTower')],
+        (sum) => `a penalty transaction claimed ${sum} for ${NAMES[party]}`,
+      ),
       htlcs(of(party, 'timedOut'), `timed out on chain and went back to ${NAMES[party]}`),
       htlcs(of(party, 'claimed'), `went to ${NAMES[party]}, which revealed the preimage on chain`),
     ]),
@@ -160,14 +172,14 @@ export function outputsSentence(payouts: readonly Payout[]): Omit<Sentence, 'seq
 }
 
 /** Tells who has how much. `lead` begins the sentence, and `verb` follows "this node". */
-export function sharesText(shares: readonly Share[], lead: string, verb: string): string {
+export function sharesText(shares: readonly Share[], lead: string, verb: string, hasSweeps: boolean): string {
   const of = (party: Party, tell: (amount: string) => string): string | false => {
     const share = shares.find((each) => each.party === party);
     return share !== undefined && tell(share.amountMsat === 0n ? 'nothing' : sat(share.amountMsat));
   };
   const owners = listed([
     of('node', (sum) => `this node ${verb} ${sum}`),
-    of('peer', (sum) => `the peer ${verb} ${sum}`),
+    of('peer', (sum) => `the peer ${verb} ${sum}${hasSweeps && sum !== 'nothing' ? ' before its sweep fees' : ''}`),
     of('undecided', (sum) => `${sum} ${verb === 'had' ? 'was' : 'is'} in flight`),
     of('unknown', (sum) => `the journal cannot say who ${verb} ${sum}`),
   ]);
@@ -175,5 +187,5 @@ export function sharesText(shares: readonly Share[], lead: string, verb: string)
     of('miners', (sum) => `${sum} went to the miners`),
     of('anchors', (sum) => `${sum} to the anchor outputs`),
   ]);
-  return sentence(`${lead}${owners}${costs === '' ? '' : `; ${costs}`}`);
+  return `${lead}${owners}${costs === '' ? '' : `; ${costs}`}`;
 }

@@ -28,6 +28,30 @@ export interface Sentence {
   readonly paymentHash?: string;
 }
 
+/** What a sentence asserts decides which evidence can establish it. Nothing can establish a `remark`. */
+export type Claim =
+  | 'opening'
+  | 'payments'
+  | 'splices'
+  | 'closeRequest'
+  | 'closingTransaction'
+  | 'closingBlock'
+  | 'outputs'
+  | 'shares'
+  | 'remark'
+  | 'fault';
+
+/** A sentence asserts one thing, since it gets one grade in an audit. It still says "this node" and "the peer". */
+export interface DraftSentence extends Sentence {
+  readonly claim: Claim;
+}
+
+export interface DraftStory extends ChannelStory {
+  readonly sentences: DraftSentence[];
+}
+
+export type Statement = readonly [claim: Claim, text: string | false | undefined];
+
 /** Money is `undecided` while either side may still get it, and `unknown` if the journal cannot say whose it is. */
 export const parties = ['node', 'peer', 'undecided', 'unknown', 'miners', 'anchors'] as const;
 export type Party = (typeof parties)[number];

@@ -1,5 +1,8 @@
-import type { ComponentChildren } from 'preact';
-import { useId } from 'preact/hooks';
+import { createContext, type ComponentChildren } from 'preact';
+import { useContext, useId } from 'preact/hooks';
+
+/** Where this is true, a panel shows only its title until the reader unfolds it. */
+export const FoldedPanels = createContext(false);
 
 /** Shows a part of a page with its title. */
 export function Panel(props: {
@@ -10,13 +13,25 @@ export function Panel(props: {
   readonly children: ComponentChildren;
 }) {
   const id = useId();
+  const isFolded = useContext(FoldedPanels);
+  const title = <h2 id={id}>{props.title}</h2>;
   return (
     <section id={props.id} class={`panel ${props.class ?? ''}`} aria-labelledby={id}>
-      <header>
-        <h2 id={id}>{props.title}</h2>
-        {props.aside}
-      </header>
-      {props.children}
+      {isFolded ? (
+        <details class="folded">
+          <summary>{title}</summary>
+          {props.aside && <header>{props.aside}</header>}
+          {props.children}
+        </details>
+      ) : (
+        <>
+          <header>
+            {title}
+            {props.aside}
+          </header>
+          {props.children}
+        </>
+      )}
     </section>
   );
 }

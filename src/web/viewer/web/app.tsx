@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import type { ChainFindings } from '../../../features/audit/on-chain/findings.ts';
 import { harmless } from '../../dashboard/lib/text.ts';
 import { SearchForm } from '../../dashboard/ui/search-form.tsx';
 import { Problem } from '../../dashboard/ui/states.tsx';
@@ -7,22 +8,23 @@ import { Toasts } from '../../dashboard/ui/toasts.tsx';
 import { FileSearch } from './file-search.tsx';
 import { FileSequence } from './file-sequence.tsx';
 import { FileView } from './file-view.tsx';
-import { filesInPage } from './given-files.ts';
+import { filesInPage, findingsInPage } from './given-files.ts';
 import { Inspection } from './inspection.ts';
 import { go, place, placeOfFile } from './place.ts';
 import { VerdictView } from './verdict.tsx';
 
 const inspection = signal<Inspection | undefined>(undefined);
 
-function inspect(files: readonly File[]): void {
+function inspect(files: readonly File[], chain?: ChainFindings): void {
   if (files.length === 0) return;
   // The address of a report that is opened may name a place in it. Other files begin with the first one.
   if (inspection.value !== undefined && place.value?.view === 'channel') go({ view: 'overview' });
   inspection.value?.end();
-  inspection.value = new Inspection(files);
+  inspection.value = new Inspection(files, chain);
 }
 
-inspect(filesInPage());
+// The findings are about the files in the page alone. The transactions of any other file would seem to be missing.
+inspect(filesInPage(), findingsInPage());
 // Without these, a browser would leave the page to show the file.
 addEventListener('dragover', (event) => event.preventDefault());
 addEventListener('drop', (event) => {

@@ -10,7 +10,7 @@ import { Sat } from '../../dashboard/ui/amount.tsx';
 import { Badge, type Tone } from '../../dashboard/ui/badge.tsx';
 import { Id } from '../../dashboard/ui/id.tsx';
 import { Pager } from '../../dashboard/ui/pager.tsx';
-import { Facts, Panel, Table, type ColumnTitle } from '../../dashboard/ui/panel.tsx';
+import { Facts, FoldedPanels, Panel, Table, type ColumnTitle } from '../../dashboard/ui/panel.tsx';
 import { SequenceLink } from '../../dashboard/ui/sequence-link.tsx';
 import type { Ends } from '../../dashboard/views/channel/both-ends.tsx';
 import { History } from '../../dashboard/views/channel/history.tsx';
@@ -53,13 +53,16 @@ export function FileView(props: {
   const at = Math.min(chosen.value ?? last, last);
   useEffect(() => (at < first ? moments.leave() : moments.show(at)), [moments, at]);
   const unproven = useLoaded(async () => (checked ? undefined : inspection.story(file))).data.value;
-  const told = checked ? { story: checked.report.story, plot: checked.plot } : unproven;
+  const report = inspection.verdict.value?.reports[file.place];
+  const told = checked ? { story: report?.story, plot: checked.plot } : unproven;
+  // A file's own headline has no grade. The verdict says how the channel ended.
+  const story = told?.story && (report?.failure ? told.story : { ...told.story, headline: 'What happened' });
   // On a narrow screen the story stands above the slider, and moves it when it arrives.
   useEffect(() => (start === undefined ? undefined : focusSlider()), [told === undefined]);
   const moment = moments.shown.value;
   const shown = moment && shownThen(moment);
   const channel = checked?.report.channel;
-  const notChecked = checked?.report.notChecked ?? [];
+  const notChecked = report?.notChecked ?? [];
   const goTo = (sequence: number): void => {
     chosen.value = sequence;
     focusSlider();
@@ -86,19 +89,15 @@ export function FileView(props: {
     </Panel>
   );
   return (
-    <>
+    <FoldedPanels.Provider value={at >= first}>
       {at < first ? (
         parties
       ) : (
         <History
           moments={moments}
           shown={shown}
-          story={told?.story}
-          source={
-            file.aliases.node === undefined
-              ? `“This node” is the node that exported ${harmless(name, 60)}.`
-              : `${file.aliases.node} (“we” in the chart) exported this file, which cannot prove the aliases.`
-          }
+          story={story}
+          source={`The chart and the panels below show the view of ${file.aliases.node ?? 'this node'} (“we”), which exported ${harmless(name, 60)}.`}
           plot={told?.plot}
           first={first}
           last={last}
@@ -121,7 +120,7 @@ export function FileView(props: {
           </ul>
         </Panel>
       )}
-    </>
+    </FoldedPanels.Provider>
   );
 }
 

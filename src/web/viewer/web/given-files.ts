@@ -1,4 +1,5 @@
 /** Gets the bytes of audit files: those that a person has chosen, and those inside the page. */
+import type { ChainFindings } from '../../../features/audit/on-chain/findings.ts';
 import {
   damagedGzip,
   isGzip,
@@ -19,6 +20,10 @@ export function filesInPage(): File[] {
     ({ name, base64 }) => new File([Uint8Array.from(atob(base64), (each) => each.charCodeAt(0))], name),
   );
 }
+
+/** Returns what the chain said about those files, if the command has asked it. */
+export const findingsInPage = (): ChainFindings | undefined =>
+  (JSON.parse(document.getElementById('chain')?.textContent ?? 'null') as ChainFindings | null) ?? undefined;
 
 /** Returns the bytes of each file. Rejects with `ApiFailure`. */
 export async function contentsOf(files: readonly File[]): Promise<Uint8Array[]> {

@@ -1,6 +1,7 @@
 import { signal } from '@preact/signals';
 import type { Query } from '../../../api/search/query.ts';
 import type { Trace } from '../../../api/sequence/trace.ts';
+import type { ChainFindings } from '../../../features/audit/on-chain/findings.ts';
 import { ApiFailure } from '../../dashboard/api/failure.ts';
 import type { Output } from '../../dashboard/api/types.ts';
 import type { JournalReader } from '../../dashboard/views/channel/moments.ts';
@@ -28,9 +29,9 @@ export class Inspection {
   readonly #reader = new Helper();
   readonly #checker = new Helper((done) => (this.done.value = done));
 
-  constructor(given: readonly File[]) {
+  constructor(given: readonly File[], chain?: ChainFindings) {
     this.given = given;
-    this.#inspect().catch((error: unknown) => {
+    this.#inspect(chain).catch((error: unknown) => {
       this.failure.value = error instanceof ApiFailure ? error : new ApiFailure('page_error', String(error));
     });
   }
@@ -72,7 +73,7 @@ export class Inspection {
     return this.#reader.do('readQuery', text);
   }
 
-  async #inspect(): Promise<void> {
+  async #inspect(chain: ChainFindings | undefined): Promise<void> {
     const contents = await contentsOf(this.given);
     // A file whose header is wrong cannot be shown, and the checker says why.
     const opened = await Promise.allSettled(contents.map((bytes) => this.#reader.do('open', bytes)));
@@ -82,7 +83,7 @@ export class Inspection {
     // The check would take the processor from the replay of the first picture, for which the auditor waits.
     const [shown] = this.files.value;
     await Promise.allSettled([shown?.reader.moment(shown.last, new AbortController().signal)]);
-    this.verdict.value = await this.#checker.do('check', contents).catch((failure: ApiFailure) => {
+    this.verdict.value = await this.#checker.do('check', contents, chain).catch((failure: ApiFailure) => {
       const name = this.given[opened.findIndex(({ status }) => status === 'rejected')]?.name;
       throw name === undefined ? failure : new ApiFailure(failure.code, `${name}: ${failure.message}`, failure.hint);
     });

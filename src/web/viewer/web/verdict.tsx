@@ -1,8 +1,17 @@
-/** Says whether the files are correct, what is wrong if they are not, and what they cannot prove. */
+/** Says how each channel ended and how well that is established, and what is wrong with the files. */
 import { Fragment, type ComponentChildren } from 'preact';
 import { localTime } from '../../../common/local-time.ts';
 import type { CompareReport, Version } from '../../../features/audit/compare.ts';
-import { headlineOf, headlineOfAll, isFaultless } from '../../../features/audit/report-words.ts';
+import type { Verdict } from '../../../features/audit/grading/types.ts';
+import {
+  ALIAS_WARNING,
+  GRADE_TITLES,
+  headlineOf,
+  headlineOfAll,
+  isFaultless,
+  rulingsOf,
+  type Ruling,
+} from '../../../features/audit/report-words.ts';
 import type { AuditReport } from '../../../features/audit/report.ts';
 import { counted, harmless } from '../../dashboard/lib/text.ts';
 import { Sat } from '../../dashboard/ui/amount.tsx';
@@ -22,26 +31,74 @@ export function VerdictView({ inspection }: { readonly inspection: Inspection })
   const { reports, comparisons } = verdict;
   const isMixUp = comparisons.some(({ report }) => report.failure?.isMixUp);
   const nameAt = (place: number): string => harmless(inspection.given[place]?.name ?? '', 100);
+  const rulings = rulingsOf(verdict);
+  // One channel's verdict is the first thing to read. The checks come first if they fail, or if there are several channels.
+  if (isFaultless(verdict) && rulings.length === 1)
+    return rulings.map((ruling) => <RulingView key={0} ruling={ruling} checks={headlineOfAll(verdict)} />);
   return (
-    <Frame tone={isFaultless(verdict) ? 'good' : isMixUp ? 'warn' : 'bad'} headline={headlineOfAll(verdict)}>
-      {comparisons.map(({ places: [one, other], report }) => (
-        <Fragment key={one}>
-          {reports.length > 2 && (
-            <p class="wrap">
-              <strong>{nameAt(one)}</strong> and <strong>{nameAt(other)}</strong>: {headlineOf(report)}
-            </p>
-          )}
-          <Difference comparison={report} />
-        </Fragment>
+    <div class="stack">
+      <Frame tone={isFaultless(verdict) ? 'plain' : isMixUp ? 'warn' : 'bad'} headline={headlineOfAll(verdict)}>
+        {comparisons.map(({ places: [one, other], report }) => (
+          <Fragment key={one}>
+            {reports.length > 2 && (
+              <p class="wrap">
+                <strong>{nameAt(one)}</strong> and <strong>{nameAt(other)}</strong>: {headlineOf(report)}
+              </p>
+            )}
+            <Difference comparison={report} />
+          </Fragment>
+        ))}
+        {reports.map((report, place) => (
+          <Findings key={place} name={nameAt(place)} report={report} />
+        ))}
+      </Frame>
+      {rulings.map((ruling, place) => (
+        <RulingView key={place} ruling={ruling} />
       ))}
-      {reports.map((report, place) => (
-        <Findings key={place} name={nameAt(place)} report={report}>
-          {place === reports.length - 1 && isFaultless(verdict) && (
-            <p>This means that the record is sound, not that both sides were honest. The chain was not checked.</p>
-          )}
-        </Findings>
-      ))}
-    </Frame>
+    </div>
+  );
+}
+
+function toneOf({ grade, isBreach, isClear }: Verdict): string {
+  if (isBreach) return grade === 'stated' ? 'warn' : 'bad';
+  if (isClear) return 'good';
+  return grade === 'stated' ? 'plain' : 'proven';
+}
+
+function RulingView({ ruling: { verdict, report }, checks }: { readonly ruling: Ruling; readonly checks?: string }) {
+  const { channel, story, transactions = [], chain } = report;
+  const { node, peer } = story?.aliases ?? {};
+  const closing = transactions.find(({ role }) => role === 'close');
+  const notes = [
+    ...verdict.gaps,
+    checks,
+    chain && `The command that wrote this page checked the chain up to block ${chain.tipHeight}.`,
+    story?.aliases && ALIAS_WARNING,
+  ];
+  return (
+    <section
+      class={`panel verdict ruling verdict-${toneOf(verdict)}`}
+      aria-label={
+        checks ? 'Verdict' : `Verdict on ${channel?.channelId.slice(0, 16)}, from ${channel?.nodeId.slice(0, 16)}`
+      }
+    >
+      <h2 class="wrap" aria-live="polite">
+        <span class="how">{GRADE_TITLES[verdict.grade]}:</span> {verdict.text}
+      </h2>
+      <p class="wrap">{notes.filter(Boolean).join(' ')}</p>
+      <dl>
+        <dt>{node ?? 'This node'}, the exporter</dt>
+        <dd class="mono">{channel?.nodeId}</dd>
+        <dt>Funding, on {channel?.network}</dt>
+        <dd class="mono">{channel?.fundingOutpoint}</dd>
+        <dt>
+          {peer ?? 'The peer'}, {verdict.isPeerProven ? 'id proven' : 'id not proven'}
+        </dt>
+        <dd class="mono">{channel?.peerId}</dd>
+        <dt>Close</dt>
+        <dd class="mono">{closing?.txid ?? 'none in the file'}</dd>
+      </dl>
+    </section>
   );
 }
 
@@ -54,26 +111,28 @@ function Frame(props: { readonly tone: string; readonly headline: string; readon
   );
 }
 
-function Findings(props: {
-  readonly name: string;
-  readonly report: AuditReport;
-  readonly children: ComponentChildren;
-}) {
-  const { name, report, children } = props;
-  const { failure, checked, entries } = report;
+function Findings({ name, report }: { readonly name: string; readonly report: AuditReport }) {
+  const { failure, checked, entries, transactions = [] } = report;
   const commitments = checked.commitmentsSignedByPeer + checked.commitmentsSignedByUs;
   const secrets = checked.revocationSecretsOfPeers + checked.revocationSecretsOfOurs;
-  const correct =
+  const passed =
     entries === undefined
-      ? 'no entry is proven'
-      : `entries ${entries.first} to ${entries.last} are correct, with ${counted(commitments, 'signed commitment')} and ${counted(secrets, 'revocation')}`;
+      ? 'no entry passes the checks'
+      : `entries ${entries.first} to ${entries.last} pass the checks, with ${counted(commitments, 'signed commitment')} and ${counted(secrets, 'revocation')}`;
   const place = failure?.sequence === undefined ? `Line ${failure?.line}` : `Entry ${failure.sequence}`;
   return (
     <div class="wrap">
       <p>
-        <strong>{name}</strong>: {correct}.
+        <strong>{name}</strong>: {passed}.
       </p>
-      {children}
+      {transactions.map(
+        ({ role, txid, problem }) =>
+          problem !== undefined && (
+            <p key={txid} class="problem">
+              The {role} transaction <span class="mono">{txid}</span> is not confirmed: {problem}.
+            </p>
+          ),
+      )}
       {failure !== undefined && (
         <p class="problem">
           {place}

@@ -5,6 +5,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import type { Place } from '../../../api/journal/survey.ts';
 import { readQuery } from '../../../api/search/query.ts';
 import { aliasesOf } from '../../../features/audit/notes.ts';
+import type { ChainFindings } from '../../../features/audit/on-chain/findings.ts';
 import { JournalStories, type Told } from '../../../features/audit/story/stories.ts';
 import { asJson } from '../../../features/audit/story/types.ts';
 import { checkFiles } from '../check-files.ts';
@@ -25,7 +26,7 @@ function placeIn<Item>(items: readonly Item[], file: number): Item {
 const apiOf = (file: number): FileApi => placeIn(apis, file);
 
 const jobs = {
-  check: (files: readonly Uint8Array[]) => checkFiles(files, (done) => say({ done })),
+  check: (files: readonly Uint8Array[], chain?: ChainFindings) => checkFiles(files, (done) => say({ done }), chain),
   open(bytes: Uint8Array) {
     const journal = new FileJournal(bytes);
     const { channelId, localNodeId, remoteNodeId, withheld, notes } = journal.header;

@@ -94,7 +94,7 @@ it('many files are each verified, compared by channel, and searched', () => {
     [0, 1],
     [2, 3],
   ]);
-  expect(headlineOfAll(verdict)).toMatch(/^All 4 files are correct, and the two ends/);
+  expect(headlineOfAll(verdict)).toMatch(/^All 4 files pass all checks, and the two ends/);
   const kinds = (text: string) =>
     searchFile(readQuery(text), { ...verdict.files[0]!, name: 'Shop.audit' }, nameIn(mesh)).map(({ kind }) => kind);
   const words = [invoice, displayTxid(firstChannel().funding!.txid), 'shop', mesh.named('bob').nodeId, 'nobody'];
@@ -108,9 +108,9 @@ it('many files are each verified, compared by channel, and searched', () => {
 
 it('the files of two channels are no mix-up, and have nothing to compare', () => {
   const verdict = checkFiles(filesOf(mesh.named('bob')), () => {});
-  const headline = 'Both files are correct. They are of two channels, so there is nothing to compare.';
+  const headline = 'Both files pass all checks. They are of two channels, so there is nothing to compare.';
   expect([isFaultless(verdict), headlineOfAll(verdict)]).toEqual([true, headline]);
-  expect(renderJudgement(verdict, ['in', 'out'])).toMatch(/^Both files are correct.*\n\nin\n[^]*\n\nout\n/);
+  expect(renderJudgement(verdict, ['in', 'out'])).toMatch(/^Both files pass all checks.*\n\nin\n[^]*\n\nout\n/);
 });
 
 it('a page refuses more files than it holds, before it reads one', async () => {

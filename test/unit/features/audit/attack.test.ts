@@ -91,7 +91,7 @@ describe('whoever invents the peer', () => {
 
   it('is told that nothing in the file shows who the peer is', () => {
     const report = verifyTexts(linesOf(invented[0]));
-    expect(briefReport(report)).toMatch(new RegExp(`Not proven:[^]*${nodeIdOf(ends[1])}`));
+    expect(briefReport(report)).toMatch(new RegExp(`^NOT PROVEN:[^]*${nodeIdOf(ends[1])}, id not proven`));
     expect(report.notChecked[0]).toContain(`that the peer is ${nodeIdOf(ends[1])}`);
     expect(report.channel?.peerFundingKey).toBe(hexOf(invented[1].signer.channel(0).publicKeys.fundingPubkey));
   });

@@ -98,11 +98,13 @@ describe('a dual-funded channel whose first attempt of two has confirmed', () =>
   it('has a story that says who put in what', () => {
     const feeSat = channelOf(pair.accepter, pair.opener).data.dualFunding!.localFeeSat;
     expect(storyIn(files.replaced![0])).toMatch(
-      /^opener began to open the channel with 1000000 sat, and the peer agreed to add 400000 sat\./,
+      /^According to opener's file, opener began to open the channel with 1000000 sat, and the peer agreed to add 400000 sat\./,
     );
     const text = storyIn(files.open![1]);
-    expect(text).toContain(
-      `The peer opened the channel with 1000000 sat, and accepter added 400000 sat; accepter paid ${feeSat} sat of the fee`,
+    expect(text).toMatch(
+      new RegExp(
+        `he peer opened the channel with 1000000 sat, and accepter added 400000 sat\\..* accepter paid ${feeSat} sat of the funding fee`,
+      ),
     );
     expect(text).not.toMatch(/splice|pushed/);
     const story = verifyTexts(files.spliced![0]).story!;

@@ -39,6 +39,8 @@ it('two exports of one end that contradict each other are a fault, and no mix-up
 });
 
 it('exports of different times are no fault among many', () => {
-  expect(headlineOfAll(judge(earlyAlice, prunedBob, alice, bob))).toMatch(/^All 4 files are correct, and the two ends/);
-  expect(headlineOfAll(judge(earlyAlice, alice, alice))).toMatch(/^All 3 files are correct\..*nothing to compare/);
+  expect(headlineOfAll(judge(earlyAlice, prunedBob, alice, bob))).toMatch(
+    /^All 4 files pass all checks, and the two ends/,
+  );
+  expect(headlineOfAll(judge(earlyAlice, alice, alice))).toMatch(/^All 3 files pass all checks\..*nothing to compare/);
 });

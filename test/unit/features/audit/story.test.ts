@@ -34,7 +34,10 @@ import { gatherTrio, openToBob } from '../../../harness/opening/trio.ts';
 let channel: SplicedChannel;
 afterEach(() => channel?.mesh.end());
 
-const textsOf = ({ sentences }: Story): string[] => sentences.map(({ text }) => ungrouped(text));
+const unsourced = (text: string): string =>
+  text.replace(/^According to \S+(?: node's)? file, (.)/, (_all, letter: string) => letter.toUpperCase());
+
+const textsOf = ({ sentences }: Story): string[] => sentences.map(({ text }) => ungrouped(unsourced(text)));
 
 const partsOf = ({ flow }: Story): string[][] => flow!.shares.map(({ parts }) => parts.map(({ what }) => what));
 
@@ -43,7 +46,12 @@ async function storyAt(node: MeshNode): Promise<Story> {
   const { story, channel: audited } = verifyTexts(channel.linesOf(node));
   const told = await nodeApi(node.node).journalstory({ channel: audited!.channelId });
   const aliases = { node: node.name, peer: told.story?.aliases?.peer };
-  expect(asJson(told).story).toEqual({ aliases, ...JSON.parse(withAliases(JSON.stringify(story), aliases)) });
+  const sentences = story!.sentences.map(({ grade: _grade, reason: _reason, evidence: _evidence, ...each }) => ({
+    ...each,
+    text: unsourced(each.text),
+  }));
+  const plain = JSON.stringify({ ...story, sentences });
+  expect(asJson(told).story).toEqual({ aliases, ...JSON.parse(withAliases(plain, aliases)) });
   if (story?.flow !== undefined) expect(missingMsat(story)).toBe(0n);
   return story!;
 }
@@ -63,8 +71,9 @@ describe("a channel's story", () => {
       'This node opened the channel with 1000000 sat, and pushed 300000 sat of it to the peer.',
       'This node paid the peer 825000.001 sat in 2 payments, and the peer paid this node 11000 sat in 2 payments.',
       expect.stringMatching(
-        `^In 3 splices, this node added 500000 sat and took out 50000 sat for a fee of .* capacity ${fundingSatoshis} sat`,
+        `^In 3 splices, this node added 500000 sat and took out 5\\d{4} sat, .* capacity ${fundingSatoshis} sat`,
       ),
+      expect.stringMatching(/^As splice fees, this node paid \d+ sat from its wallet, and \d+ sat of what it took out/),
       expect.stringMatching(/^Now this node has/),
     ]);
 
@@ -92,7 +101,7 @@ describe("a channel's story", () => {
 
     const from = entries.findLastIndex(({ entry }) => entry.event.type === 'checkpoint');
     const late = verifyTexts(channel.linesOf(alice, entries.slice(from))).story!;
-    expect([textsOf(late)[0], late.flow]).toEqual([expect.stringContaining(`before ${from} were dropped`), story.flow]);
+    expect([textsOf(late)[1], late.flow]).toEqual([expect.stringContaining(`before ${from} were dropped`), story.flow]);
 
     const lines = channel.linesOf(alice);
     const at = lines.findIndex((line) => line.includes('"$n":"800000000"'));
@@ -101,7 +110,7 @@ describe("a channel's story", () => {
       expect.stringMatching(`^At entry ${at - 2}, this node had 1178999.999 sat`),
       expect.stringMatching(`^Entry ${at - 1} is wrong. The story ends there`),
     ]);
-    expect(renderReport(report)).toMatch(/WHAT HAPPENED\n +The story breaks off at entry \d+\.\n +- This node opened/);
+    expect(renderReport(report)).toMatch(/WHAT HAPPENED\n +stated +According to this node's file, this node opened/);
   });
 
   it('tells a force close after a splice, whose HTLC timed out, and denies no announcement', async () => {
@@ -118,8 +127,10 @@ describe("a channel's story", () => {
     await mine(mesh);
     expect(shareMsat(await storyAt(alice), 'undecided')).toBe(60_000_000n);
     await untilClosed(alice);
-    expect(textsOf(await storyAt(alice)).slice(3)).toEqual([
-      expect.stringMatching(/^This node force closed the channel on its owner's command, and its commitment confirmed/),
+    expect(textsOf(await storyAt(alice)).slice(4)).toEqual([
+      "This node decided to force close on its owner's command.",
+      'This node force closed the channel with its commitment 1.',
+      expect.stringMatching(/^The closing transaction confirmed in block \d+\.$/),
       'A payment was in flight at the close: an HTLC of 60000 sat timed out on chain and went back to this node.',
       expect.stringMatching(/^In the end, this node got 119\d{4} sat, and the peer got 300000 sat/),
     ]);
@@ -179,8 +190,10 @@ describe("a channel's story", () => {
       .soft(mesh.problems)
       .toContainEqual(expect.stringMatching(/s bob error.*a commitment that this node had revoked/));
     const story = await storyAt(alice);
-    expect(textsOf(story).slice(2, 4)).toEqual([
-      expect.stringMatching(/^The peer cheated: its balance was 100000 sat, but .* gave it 300000 sat/),
+    expect(textsOf(story).slice(2, 6)).toEqual([
+      'The peer cheated: it broadcast its revoked commitment 0, which gave it 300000 sat.',
+      "The peer's last balance before the breach was 100000 sat.",
+      expect.stringMatching(/^The closing transaction confirmed/),
       'A penalty transaction claimed 300000 sat for this node.',
     ]);
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([(walletSat(alice) - beforeSat) * 1_000n, 0n]);
@@ -203,13 +216,14 @@ describe("a channel's story", () => {
     const [bob] = (await guarded()).slice(-1);
     const { holds, story, notChecked } = verifyTexts(bob!.exported.trimEnd().split('\n'));
     expect([holds, story!.headline]).toEqual([true, 'The peer cheated, and was punished by a watchtower']);
-    expect(textsOf(story!)[3]).toMatch(/^A watchtower's penalty transaction claimed \d+ sat for bob\.$/);
+    expect(textsOf(story!)).toContain('A watchtower broadcast the penalty transaction.');
     // The channel was never announced, so Bob does not know Mallory's alias.
     expect(story!.aliases).toEqual({ node: 'bob' });
     expect(JSON.stringify(story)).not.toMatch(/this node/i);
     expect(notChecked.join()).toContain('the aliases of the nodes, and that a watchtower broadcast');
     const withoutNotes = verifyTexts(bob!.auditFile().trimEnd().split('\n')).story!;
-    expect(textsOf(withoutNotes)[3]).toMatch(/^A penalty transaction claimed \d+ sat for this node\.$/);
+    expect(textsOf(withoutNotes)[5]).toMatch(/^A penalty transaction claimed \d+ sat for this node\.$/);
+    expect(textsOf(withoutNotes).join()).not.toContain('watchtower');
   });
 
   it('knows no balances of a restored channel before the chain shows them', async () => {
@@ -235,7 +249,7 @@ describe("a channel's story", () => {
     await mine(mesh);
     const story = await told();
     const { outs } = Transaction.fromBuffer(channelOf(bob, alice).data.fundingSpend!.transaction);
-    expect(textsOf(story)[0]).toContain('restored the channel from a backup');
+    expect(textsOf(story)[1]).toContain('restored the channel from a backup');
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([350_000_000n, outs.at(-1)!.value * 1_000n]);
   });
 
@@ -251,7 +265,10 @@ describe("a channel's story", () => {
     await quiet(mesh);
     await untilClosed(alice);
     const story = await storyAt(alice);
-    expect(textsOf(story)[2]).toMatch(/^The peer asked to close the channel, and the closing transaction confirmed/);
+    expect(textsOf(story).slice(2, 4)).toEqual([
+      'The peer asked to close the channel.',
+      'Both sides signed a cooperative close.',
+    ]);
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual(
       [alice, bob].map((node, at) => (walletSat(node) - before[at]!) * 1_000n),
     );

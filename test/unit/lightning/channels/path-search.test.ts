@@ -75,6 +75,6 @@ it('a story that was told before entries were dropped is told anew', async () =>
   await stories.of(0);
   database.transaction(() => store.pruneJournal(0, 10));
   const told = await stories.of(0);
-  expect(told.story?.sentences[0]?.text).toContain(`before ${store.journalStart(0)} were dropped`);
+  expect(told.story?.sentences[1]?.text).toContain(`before ${store.journalStart(0)} were dropped`);
   expect(told).toEqual(await new JournalStories(store).of(0));
 });

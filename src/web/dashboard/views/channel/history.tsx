@@ -6,7 +6,6 @@ import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amou
 import { partId } from '../../../../devnet/cluster/dashboard-route.ts';
 import type { Aliases } from '../../../../features/audit/notes.ts';
 import { withAliases } from '../../../../features/audit/story/aliases.ts';
-import type { Topic } from '../../../../features/audit/story/types.ts';
 import { stateTitle } from '../../../statechart/titles.ts';
 import { harmless, shortId } from '../../lib/text.ts';
 import { BalanceBar, Sat } from '../../ui/amount.tsx';
@@ -25,14 +24,14 @@ import { Entry } from './entry.tsx';
 import { Htlcs } from './htlcs.tsx';
 import type { Detail, Shown } from './shown.ts';
 import { Story } from './story.tsx';
-import { MoneyFlow, Summary, type Told } from './summary/summary.tsx';
+import { MoneyFlow, Summary, type ShownStory } from './summary/summary.tsx';
 import { focusSlider, revealChart, Timeline, type TimelineProps } from './timeline.tsx';
 import { Transitions } from './transitions.tsx';
 
 const VIEWS = { lifecycle: 'Lifecycle', payments: 'HTLCs', ends: 'Both ends' };
 
 interface Props extends TimelineProps {
-  readonly story: Told['story'];
+  readonly story: ShownStory | undefined;
   /** Says who "this node" of the story is, where the page does not. */
   readonly source?: string;
   /** The other end of the channel, or a sentence that says why its journal is not at hand. */
@@ -51,20 +50,21 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
   const latestState = useRef<Shown['state'] | undefined>(undefined);
   if (isLive || moment?.sequence === last || latestState.current === undefined) latestState.current = shown?.state;
   const view = chosenView.value ?? (latestState.current === 'normal' && !isPhone.value ? 'payments' : 'lifecycle');
-  // A live story gains sentences, so the choice is stored as a topic and not as an index.
-  const chosenTopic = useSignal<Topic | undefined>(undefined);
   const sentences = story?.sentences ?? [];
-  const index = sentences.findIndex(({ topics }) => topics.some((topic) => topic === chosenTopic.value));
+  // A live story gains sentences, so a sentence is identified by its topic and its place among those of that topic.
+  const subjects = sentences.map(({ topics }) => (isAboutPayments(topics) ? 'payments' : topics[0]));
+  const keys = subjects.map((subject, place) => `${subject} ${place - subjects.indexOf(subject)}`);
+  const chosenKey = useSignal<string | undefined>(undefined);
+  const index = keys.indexOf(chosenKey.value ?? '');
   const links = {
     sentences,
     chosen: index === -1 ? undefined : index,
-    onToggle: (sentence: number) =>
-      void (chosenTopic.value = sentence === index ? undefined : sentences[sentence]?.topics[0]),
+    onToggle: (sentence: number) => void (chosenKey.value = sentence === index ? undefined : keys[sentence]),
   };
   const chooseSentence = (sentence: number): void => {
     links.onToggle(sentence);
-    if (sentence === index) return;
     const topics = sentences[sentence]?.topics ?? [];
+    if (sentence === index || topics.length === 0) return;
     chosenView.value = isAboutPayments(topics) ? 'payments' : topics.includes('splices') ? 'splice' : 'lifecycle';
     // Only the end of the journal has the whole path.
     onMove(undefined);
@@ -108,7 +108,7 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
           )
         }
       >
-        {story?.flow && <MoneyFlow flow={story.flow} aliases={story.aliases} />}
+        {story?.flow && <MoneyFlow flow={story.flow} story={story} />}
         {shown?.why === undefined ? (
           shown?.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>
         ) : (
@@ -122,15 +122,17 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
         <Transitions reader={moments.reader} last={last} onEntry={showEntry} />
       </Timeline>
       {!isLive && moment !== undefined && <Entry moment={moment} />}
-      {shown !== undefined && <State shown={shown} />}
+      {shown !== undefined && <State shown={shown} hasFlow={story?.flow !== undefined} />}
     </>
   );
 }
 
-function State({ shown }: { readonly shown: Shown }) {
+function State({ shown, hasFlow }: { readonly shown: Shown; readonly hasFlow: boolean }) {
+  // The balances are before fees. Beside the amounts that each side got in the end, they would look like a contradiction.
+  const isPaidOut = hasFlow && (shown.state === 'closed' || shown.outputs.length > 0);
   return (
     <>
-      <Balances shown={shown} />
+      {!isPaidOut && <Balances shown={shown} />}
       {shown.outputs.length > 0 && <Outputs outputs={shown.outputs} />}
       {shown.commitments !== undefined && <Commitments commitments={shown.commitments} />}
     </>

@@ -1,16 +1,24 @@
 import { useMemo } from 'preact/hooks';
 import { formatWholeSat, msatOf } from '../../../../../common/short-amounts.ts';
-import type { Aliases } from '../../../../../features/audit/notes.ts';
+import type { Grading } from '../../../../../features/audit/grading/types.ts';
 import { withAliases } from '../../../../../features/audit/story/aliases.ts';
 import type { Output } from '../../../api/types.ts';
 import { harmless } from '../../../lib/text.ts';
 import './summary.css';
-import { Panel } from '../../../ui/panel.tsx';
+import { FoldedPanels, Panel } from '../../../ui/panel.tsx';
 import { SequenceLink } from '../../../ui/sequence-link.tsx';
+import { EvidenceList, GradeLabel } from './evidence.tsx';
 import { layoutOf, NARROW, OWNERS, type Flow } from './flow-layout.ts';
 import { useWidth } from './use-width.ts';
 
 export type Told = Output<'journalstory'>;
+
+type OwnStory = NonNullable<Told['story']>;
+
+/** The sentences of an audit have grades. Those of a node's own journal have none. */
+export interface ShownStory extends Omit<OwnStory, 'sentences'> {
+  readonly sentences: readonly (OwnStory['sentences'][number] & Partial<Grading>)[];
+}
 
 const AMOUNT = /(\d[\d\u202f.]* m?sat\b)/;
 /** A story with more characters gets smaller text, so that it fits the first screen. */
@@ -18,7 +26,7 @@ const LONG = 520;
 
 /** Tells what happened in a channel. Choosing a sentence highlights its transitions in the chart. */
 export function Summary(props: {
-  readonly story: NonNullable<Told['story']>;
+  readonly story: ShownStory;
   /** Says who "this node" is, where the page does not. */
   readonly source: string | undefined;
   readonly chosen: number | undefined;
@@ -28,6 +36,7 @@ export function Summary(props: {
   const { story, source, chosen, onChoose, onEntry } = props;
   const { headline, sentences, caveat } = story;
   const isLong = sentences.reduce((length, { text }) => length + text.length, 0) > LONG;
+  const isGraded = sentences.some(({ grade }) => grade !== undefined);
   // A button element cannot wrap around the links that follow it on its last line.
   const control = (place: number) => ({
     role: 'button' as const,
@@ -43,11 +52,14 @@ export function Summary(props: {
   return (
     <section class={`panel channel-summary ${isLong ? 'long' : ''}`} aria-label="What happened">
       <h2>{headline}</h2>
-      <p class="muted screen-only">Choose a sentence to see it in the chart.</p>
+      <p class="muted screen-only">
+        Choose a sentence to see {isGraded ? 'its evidence, and its steps' : 'it'} in the chart.
+      </p>
       <ol>
-        {sentences.map(({ text, topics, sequence, paymentHash }, place) => (
+        {sentences.map(({ text, topics, sequence, paymentHash, grade, reason = '', evidence = [] }, place) => (
           <li key={place} class={place === chosen ? 'chosen' : undefined}>
-            <span {...(topics.length > 0 && control(place))}>
+            {grade !== undefined && <GradeLabel grade={grade} />}
+            <span {...((topics.length > 0 || isGraded) && control(place))}>
               {harmless(text, 1_000)
                 .split(AMOUNT)
                 .map((piece, at) => (at % 2 === 0 ? piece : <strong key={at}>{piece}</strong>))}
@@ -58,6 +70,7 @@ export function Summary(props: {
               </button>
             )}{' '}
             {paymentHash !== undefined && <SequenceLink paymentHash={paymentHash} />}
+            {grade !== undefined && <EvidenceList {...{ reason, evidence }} isShown={place === chosen} />}
           </li>
         ))}
       </ol>
@@ -69,28 +82,45 @@ export function Summary(props: {
 }
 
 /** Draws a channel's money from its funding to its owners. The widths of the bands are amounts. */
-export function MoneyFlow({ flow, aliases }: { readonly flow: Flow; readonly aliases: Aliases | undefined }) {
+export function MoneyFlow({ flow, story }: { readonly flow: Flow; readonly story: ShownStory }) {
+  const { aliases, sentences } = story;
+  const grade = sentences.findLast(({ topics }) => topics.includes('balances'))?.grade;
   const [frame, width] = useWidth();
   const { height, shapes, labels } = useMemo(() => layoutOf(flow, width, aliases), [flow, width, aliases]);
   const owners = flow.shares.map(
     ({ party, amountMsat }) => `${withAliases(OWNERS[party], aliases)}: ${formatWholeSat(msatOf(amountMsat))} sat`,
   );
   return (
-    <Panel title="Where the money went">
-      <div ref={frame} class={`money-flow ${width < NARROW ? 'narrow' : ''}`}>
-        {width > 0 && (
-          <svg viewBox={`0 0 ${width} ${height}`} role="img" aria-label={`Where the money went. ${owners.join('. ')}.`}>
-            {shapes.map((shape, place) => (
-              <path key={place} d={shape.path} class={shape.class} />
-            ))}
-            {labels.map(({ text, ...label }, place) => (
-              <text key={place} {...label}>
-                {text}
-              </text>
-            ))}
-          </svg>
-        )}
-      </div>
-    </Panel>
+    <FoldedPanels.Provider value={false}>
+      <Panel
+        title="Where the money went"
+        aside={
+          grade && (
+            <span class="muted">
+              The amounts on the right are <GradeLabel grade={grade} />
+            </span>
+          )
+        }
+      >
+        <div ref={frame} class={`money-flow ${width < NARROW ? 'narrow' : ''}`}>
+          {width > 0 && (
+            <svg
+              viewBox={`0 0 ${width} ${height}`}
+              role="img"
+              aria-label={`Where the money went. ${owners.join('. ')}.`}
+            >
+              {shapes.map((shape, place) => (
+                <path key={place} d={shape.path} class={shape.class} />
+              ))}
+              {labels.map(({ text, ...label }, place) => (
+                <text key={place} {...label}>
+                  {text}
+                </text>
+              ))}
+            </svg>
+          )}
+        </div>
+      </Panel>
+    </FoldedPanels.Provider>
   );
 }

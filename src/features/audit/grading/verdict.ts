@@ -1,0 +1,123 @@
+/** Says in one sentence how a channel ended and how well that is established, and what would establish the rest. */
+import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { aliasesOf } from '../notes.ts';
+import { withAliases } from '../story/aliases.ts';
+import { endingOf, payoutsOf } from '../story/payouts.ts';
+import type { Claim } from '../story/types.ts';
+import { listed, NAMES, sentence } from '../story/words.ts';
+import { accordingTo, type AssessedStory } from './graded-story.ts';
+import { peersClose, type Case } from './proofs.ts';
+import type { Grade, Verdict } from './types.ts';
+
+/** What the chain says beyond the transactions. `isUnspent` is about the funding output of an open channel. */
+export interface ChainStanding {
+  readonly isUnspent: boolean | undefined;
+}
+
+/** An attacker needs about 2^57 attempts to find a key whose id starts with 16 given digits. */
+const ID_DIGITS = 16;
+
+export function verdictOf(file: Case, story: AssessedStory, chain: ChainStanding | undefined): Verdict {
+  const { header, facts, ownership } = file;
+  const { data } = facts.snapshot;
+  const ending = endingOf(data);
+  const [grade, text] = establishedOf(file, story, chain) ?? ['stated', accordingTo(`${story.headline}.`, false)];
+  const theirs = peersClose(file)?.facts.snapshot.data;
+  const isBreach = [data, theirs].some((each) => each !== undefined && showsBreach(each));
+  // The owner of a revoked commitment can end its journal where that commitment was still valid.
+  const mayHideBreach = (ending === 'ours' || ending === 'peers') && theirs === undefined;
+  const aliases = aliasesOf(header.notes);
+  const withId = (side: keyof typeof NAMES, nodeId: Uint8Array): string =>
+    `${aliases[side] ?? NAMES[side]} (${hexOf(nodeId).slice(0, ID_DIGITS)})`;
+  const names = { node: withId('node', header.localNodeId), peer: withId('peer', header.remoteNodeId) };
+  // The source of a statement needs no id, and a sentence that names both nodes twice is hard to read.
+  const [source = '', claim = ''] = grade === 'stated' ? text.split(/(?<=file, )/) : ['', text];
+  const isContradicted = file.transactions.some(({ isConfirmed }) => isConfirmed === false);
+  return {
+    text: `${withAliases(source, aliases)}${withAliases(claim, names)}`.replace(/^(?=this node|the peer)t/, 'T'),
+    grade,
+    isBreach,
+    isClear: grade === 'confirmed' && !isBreach && !mayHideBreach && !isContradicted,
+    isPeerProven: ownership.keys !== 'none',
+    gaps: gapsOf(file, story, chain, mayHideBreach && ending === 'ours' && !isBreach).map((each) =>
+      withAliases(each, aliases),
+    ),
+  };
+}
+
+type Data = Case['facts']['snapshot']['data'];
+
+const showsBreach = (data: Data): boolean =>
+  ['revoked', 'ownRevoked'].includes(endingOf(data) ?? '') ||
+  payoutsOf(data).some(({ reason }) => reason === 'punished');
+
+/** Returns the strongest statement about the end that is more than the exporter's word. */
+function establishedOf(
+  file: Case,
+  story: AssessedStory,
+  chain: ChainStanding | undefined,
+): [Grade, string] | undefined {
+  const { value, data } = file.facts.snapshot;
+  const gradeOf = (claim: Claim): Grade => story.sentences.find((each) => each.claim === claim)?.grade ?? 'stated';
+  const ending = endingOf(data);
+  if (ending === undefined) {
+    // Anybody can pay to the funding script. The output is the channel's if the peer has signed a commitment for it.
+    const isChannels = file.ownership.keys !== 'none' && file.lastCommitment !== undefined;
+    const isFunded = file.transactions.length > 0 && file.transactions.every(({ isConfirmed }) => isConfirmed);
+    return isChannels && isFunded && chain?.isUnspent === true && lifecycleOf(value) === 'normal'
+      ? ['confirmed', 'The channel has not closed: its funding output is unspent.']
+      : undefined;
+  }
+  if (gradeOf('closingTransaction') === 'stated') return undefined;
+  const grade = gradeOf('closingBlock') === 'confirmed' ? 'confirmed' : 'proven';
+  const isPunished = gradeOf('outputs') === 'confirmed' && payoutsOf(data).some(({ reason }) => reason === 'punished');
+  const penalty = isPunished ? ', and was punished' : '';
+  switch (ending) {
+    case 'cooperative':
+      return [
+        grade,
+        grade === 'confirmed' ? 'The channel was closed cooperatively.' : 'Both sides signed a cooperative close.',
+      ];
+    case 'revoked':
+      return [grade, `the peer cheated: it broadcast a revoked commitment${penalty}.`];
+    case 'peers':
+      return [grade, 'the peer force closed the channel.'];
+    default:
+      if (isPunished) return [grade, `this node cheated: it broadcast a revoked commitment${penalty}.`];
+      return showsBreach(data) ? undefined : [grade, 'this node force closed the channel.'];
+  }
+}
+
+function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefined, mayHaveCheated: boolean): string[] {
+  const { ownership, peer, transactions } = file;
+  const ending = endingOf(file.facts.snapshot.data);
+  const isStated = (claim: Claim): boolean =>
+    story.sentences.some((each) => each.claim === claim && each.grade === 'stated');
+  const byPeersFile = listed([
+    ownership.keys === 'none' && 'who the peer is',
+    ownership.keys !== 'all' &&
+      ending !== undefined &&
+      ending !== 'cooperative' &&
+      'whose commitment closed the channel',
+    (mayHaveCheated || (ownership.keys !== 'all' && ending === 'revoked')) && 'whether that commitment was revoked',
+    ending === 'peers' && isStated('shares') && 'what the peer got',
+    ending === 'cooperative' && 'who owns each output of the close',
+    isStated('payments') && 'the payments',
+  ]);
+  const isUnresolved = payoutsOf(file.facts.snapshot.data).some(
+    ({ party, swept }) => party === 'undecided' || (swept && !swept.spend),
+  );
+  const onlyRunnel = ownership.keys === 'all' ? '' : ' Only a Runnel node can export one.';
+  return [
+    chain?.isUnspent === false &&
+      'The funding output is spent, but the file has no closing transaction: it is outdated or incomplete.',
+    peer === undefined &&
+      byPeersFile !== '' &&
+      `${sentence(`adding the peer's file would establish ${byPeersFile}`)}${onlyRunnel}`,
+    isUnresolved && 'The file ends before all outputs of the close are spent. A later export would show the rest.',
+    chain === undefined &&
+      transactions.length > 0 &&
+      `The chain was not checked: --chain would confirm ${ending === undefined ? 'the funding output' : 'the close'}.`,
+  ].filter((gap) => gap !== false);
+}
