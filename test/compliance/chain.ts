@@ -157,6 +157,16 @@ export function chainCompliance(
       await chain.broadcast(transaction);
     });
 
+    it('fetches a block below the tip, with its witnesses', async () => {
+      const transaction = spend([coin()]);
+      await chain.broadcast(transaction);
+      await arrival(transaction);
+      const [ref] = (await mine(2)) as [BlockRef];
+      const block = await chain.fetchBlock(ref);
+      expect(block).toMatchObject(ref);
+      expect(block.transactions.slice(1).map((each) => each.toHex())).toEqual([transaction.toHex()]);
+    });
+
     withFullNode('says why a transaction is refused', async () => {
       const unspent = coin();
       await expect(chain.broadcast(spend([unspent], { feeSat: 0n }))).rejects.toMatchObject({

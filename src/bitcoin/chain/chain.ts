@@ -98,6 +98,11 @@ export interface Chain {
    */
   blockTime(height: number): Promise<number>;
   /**
+   * Returns a block of the best chain with all its transactions and their witnesses. Rejects with `BlockPrunedError` if
+   * the backend has deleted it. A light backend downloads the block on each call.
+   */
+  fetchBlock(ref: BlockRef): Promise<Block>;
+  /**
    * Follows the best chain, starting with the block after `from`, or after the current tip if `from` is undefined.
    * Passes each event to `onEvent`, and waits for `onEvent` to finish before delivering the next event. Keeps retrying
    * while the backend is unavailable. Call the returned function to stop following.

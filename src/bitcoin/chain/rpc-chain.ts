@@ -4,9 +4,9 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { btcToSat } from './amounts.ts';
-import { answers, ask, type TxOut } from './answers.ts';
+import { answers, ask, fetchBlock, type TxOut } from './answers.ts';
 import { backendVersion, CORE_31, CORE_32 } from './backend-version.ts';
-import type { BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
+import type { Block, BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
 import {
   BroadcastRejectedError,
   ChainAnswerError,
@@ -100,6 +100,10 @@ export class RpcChain implements Chain {
   async blockTime(height: number): Promise<number> {
     const { hash } = await this.blockAt(height);
     return (await ask(this.#options.rpc, answers.blockTime, 'getblockheader', [hash])).time;
+  }
+
+  fetchBlock({ height, hash }: BlockRef): Promise<Block> {
+    return fetchBlock(this.#options.rpc, hash, height);
   }
 
   follow(

@@ -180,6 +180,10 @@ export class LightChain implements Chain {
     return this.#headerAt(height).time;
   }
 
+  fetchBlock(ref: BlockRef): Promise<Block> {
+    return this.#blocks.fetch(ref);
+  }
+
   follow(
     from: BlockRef | undefined,
     onEvent: (event: ChainEvent) => Promise<void>,

@@ -60,6 +60,7 @@ function asLight(full: Chain, mesh: Mesh, light: Light): Chain {
     tip: () => full.tip(),
     blockAt: (height) => (height < light.checkpoint ? cannot('read so old a block') : full.blockAt(height)),
     blockTime: (height) => (height < light.checkpoint ? cannot('read so old a block') : full.blockTime(height)),
+    fetchBlock: (ref) => full.fetchBlock(ref),
     follow: (from, onEvent, onError, onCaughtUp, watchedScripts) =>
       full.follow(
         from,
