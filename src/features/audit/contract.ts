@@ -3,10 +3,12 @@ import { z } from 'zod';
 import { CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';
 import { channelId, channelRef, count, hash32, hex } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
+import { auditchain } from './on-chain/contract.ts';
 import { journalstory } from './story/contract.ts';
 
 export const methods = {
   journalstory,
+  auditchain,
   audit: method({
     summary: 'Export a channel to a file that anyone can verify',
     description:

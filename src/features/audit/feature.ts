@@ -1,15 +1,17 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { aliasOf, type ShownChannel } from '../../api/answers/channels/shown-channel.ts';
+import { aliasOf, shownAt, type ShownChannel } from '../../api/answers/channels/shown-channel.ts';
 import { punisherOf } from '../../api/answers/closing/punisher.ts';
 import { findChannel } from '../../api/answers/refs/find-channel.ts';
 import { ApiError } from '../../api/errors.ts';
 import { feature } from '../../node/feature.ts';
 import type { Node } from '../../node/node.ts';
 import * as contract from './contract.ts';
-import { NO_GOSSIP, type AuditGossip } from './header.ts';
+import { NO_GOSSIP, type AuditGossip, type OnChainRecord } from './header.ts';
 import { ExportError, makeHeader, type SignedHeader } from './make-header.ts';
 import type { NodeNotes } from './notes.ts';
+import { answerAuditChain } from './on-chain/answer.ts';
+import { OnChainRecorder } from './on-chain/recorder.ts';
 import { JournalStories } from './story/stories.ts';
 
 /** Gives the header of an audit file, whose other lines come from `journal`, and tells a channel's story. */
@@ -17,14 +19,20 @@ export const audit = feature({
   contract,
   create(node) {
     const stories = new JournalStories(node.channelStore);
+    const recorder = new OnChainRecorder(node);
     return {
       api: {
+        auditchain: (input) => answerAuditChain(node.options, input),
         journalstory: async ({ channel }) => {
           const { data } = findChannel(node, channel).snapshot;
           return stories.of(data.channelIndex, notesOf(node, data));
         },
         audit: async ({ channel: ref }) => {
-          const { header, text, signatures } = await headerOf(node, findChannel(node, ref));
+          const before = findChannel(node, ref);
+          const onChain = await recorder.recordOf(before);
+          // The channel may have learned a preimage meanwhile, which its old state would not withhold.
+          const channel = shownAt(node, before.snapshot.data.channelIndex) ?? before;
+          const { header, text, signatures } = await headerOf(node, channel, onChain);
           return {
             channelId: hexOf(header.channelId),
             header: text,
@@ -40,7 +48,11 @@ export const audit = feature({
   },
 });
 
-async function headerOf(node: Node, { snapshot, htlcs }: ShownChannel): Promise<SignedHeader> {
+async function headerOf(
+  node: Node,
+  { snapshot, htlcs }: ShownChannel,
+  onChain: OnChainRecord | undefined,
+): Promise<SignedHeader> {
   const {
     channelStore: store,
     options: { signer, clock },
@@ -54,6 +66,7 @@ async function headerOf(node: Node, { snapshot, htlcs }: ShownChannel): Promise<
       now: clock.now(),
       software: node.options.version,
       notes: notesOf(node, snapshot.data),
+      onChain,
     });
   } catch (error) {
     if (!(error instanceof ExportError)) throw error;

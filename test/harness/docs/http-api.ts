@@ -64,6 +64,7 @@ function topicOfCommand({ operationId = '' }: Partial<Operation>) {
 /** A method without a command is listed with the command that is named here, or else with one that has a similar route. */
 const LISTED_WITH: Record<string, string> = {
   allowance: 'purchases',
+  auditchain: 'journal',
   bookdays: 'journal',
   bookentries: 'journal',
   books: 'journal',

@@ -30,12 +30,12 @@ async function setUp() {
     await mesh.runFor(10_000);
     await usable(mesh);
   }
-  /** Returns the version that the entries need. The export itself has version 8, since the channel limits its HTLC outputs. */
+  /** Returns the version that the entries need. The export itself has version 10, since it names the channel's blocks. */
   async function versionOf(node: MeshNode): Promise<number> {
     const lines = await mesh.outcome(exportOf(node));
     expect(verifyTexts(lines).failure).toBeUndefined();
     const { version, numEntries, notes } = readHeader(lines[0]!);
-    expect([version, notes?.localAlias]).toEqual([8, node.name]);
+    expect([version, notes?.localAlias]).toEqual([10, node.name]);
     return mesh.outcome(versionOfJournal(node.node.channelStore, 0, numEntries - 1));
   }
   return { channel, mesh, alice, bob, reconnect, versionOf };
