@@ -137,8 +137,10 @@ export const wantedChain = ({ network, chain }: Config): WantedChain => ({
   signetChallenge: chain.signetChallenge,
 });
 
+type RpcSettings = Pick<Config['chain'], 'rpcUrl' | 'rpcCookieFile' | 'rpcUser' | 'rpcPassword'>;
+
 /** The address of bitcoind's RPC and the login, as configured. */
-export function rpcOptions({ chain }: Config): HttpRpcOptions {
+export function rpcOptions({ chain }: { readonly chain: RpcSettings }): HttpRpcOptions {
   const url = new URL(chain.rpcUrl);
   // The brackets around an IPv6 address belong to the URL and not to the address.
   return {
@@ -148,7 +150,7 @@ export function rpcOptions({ chain }: Config): HttpRpcOptions {
   };
 }
 
-function credentialsOf({ rpcCookieFile, rpcUser, rpcPassword }: Config['chain']): RpcCredentials {
+function credentialsOf({ rpcCookieFile, rpcUser, rpcPassword }: RpcSettings): RpcCredentials {
   if (rpcCookieFile !== undefined) return { cookieFile: rpcCookieFile };
   if (rpcUser !== undefined && rpcPassword !== undefined) return { user: rpcUser, password: rpcPassword };
   throw new ConfigError([

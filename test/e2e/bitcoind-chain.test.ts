@@ -1,5 +1,5 @@
 /** The chain client, piece by piece, on a real bitcoind. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { zmqBlockNotices } from '../../src/adapters/bitcoind/block-notices.ts';
 import { HttpChainRpc } from '../../src/adapters/bitcoind/rpc.ts';
 import { requireBackend } from '../../src/bitcoin/chain/backend.ts';
@@ -12,6 +12,7 @@ import {
 import { RpcChain, type RpcChainOptions } from '../../src/bitcoin/chain/rpc-chain.ts';
 import { systemClock } from '../../src/common/runtime/clock.ts';
 import { waitUntil } from '../../src/devnet/cluster/wait.ts';
+import { chainLookupOf } from '../../src/features/audit/commands/chain-option.ts';
 import { chainCompliance, follow } from '../compliance/chain.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
 import { Key } from '../harness/chain/fixtures.ts';
@@ -157,6 +158,27 @@ describe.skipIf(bitcoind === undefined)('on a real bitcoind', () => {
     for (const error of seen)
       if (error instanceof ChainStartingError) expect(error.message).toMatch(/still starting: /);
     await requireBackend({ rpc: daemon.rpc, clock: systemClock, network: 'regtest', onWaiting: () => {} });
+  });
+
+  it('an audit finds a transaction without an index, and is told of a pruned block', async () => {
+    const pruning = await Bitcoind.start({ args: ['-prune=1', '-fastprune'] });
+    onTestFinished(() => pruning.stop());
+    await pruning.mine(600);
+    const { hash } = await pruning.tip();
+    const { tx } = (await pruning.rpc.call('getblock', [hash, 2])) as { tx: [{ txid: string; hex: string }] };
+    const [{ txid, hex }] = tx;
+    await expect(pruning.rpc.call('getrawtransaction', [txid])).rejects.toThrow('-txindex');
+    await pruning.rpc.call('pruneblockchain', [300]);
+    const lookup = (await chainLookupOf({
+      options: { bitcoind: `127.0.0.1:${pruning.port}`, bitcoindCookieFile: pruning.cookieFile },
+      findNode: () => Promise.reject(new Error('no node is needed')),
+      surroundings: { environment: {}, out: () => {}, err: () => {} },
+    }))!;
+    expect(await lookup.status()).toEqual({ network: 'regtest', tipHeight: 600 });
+    const block = await lookup.block(600, [txid]);
+    expect([block.hash, block.transactions.map((each) => each.toHex())]).toEqual([hash, [hex]]);
+    expect([await lookup.isUnspent(txid, 0), await lookup.isUnspent(txid, 9)]).toEqual([true, false]);
+    await expect(lookup.block(5, [txid])).rejects.toMatchObject({ status: 3, message: 'bitcoind has pruned block 5' });
   });
 
   it('errors carry bitcoind’s codes', async () => {
