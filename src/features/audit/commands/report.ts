@@ -3,6 +3,7 @@ import { Argument, Option } from 'commander';
 import { UsageError } from '../../../cli/exit.ts';
 import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
 import { BOOKS_EXAMPLE, booksOptions } from '../../accounting/commands/options.ts';
+import { chainOptions } from './chain-option.ts';
 import { auditReportVerb as filesVerb } from './view.ts';
 
 export const reportVerb: LocalVerb = {
@@ -19,11 +20,16 @@ export const reportVerb: LocalVerb = {
     ...booksOptions,
     new Option('--html', 'Write one page of HTML, which is the default with a file'),
     new Option('--out <path>', 'Write to this file (default for a page: named after the period, or the first file)'),
+    ...chainOptions,
   ],
   async run(call) {
     const [file] = call.args;
+    const isGiven = (option: Option): boolean => call.options[option.attributeName()] !== undefined;
+    const forFiles = chainOptions.find(isGiven);
+    if (file === undefined && forFiles !== undefined)
+      throw new UsageError(`${forFiles.long} needs an audit file`, `${filesVerb.example} --chain`);
     if (file === undefined) return (await import('../../accounting/commands/report.ts')).reportBooks(call);
-    const stray = booksOptions.find((option) => call.options[option.attributeName()] !== undefined);
+    const stray = booksOptions.find(isGiven);
     if (stray === undefined) return filesVerb.run(call);
     throw new UsageError(
       `${stray.long} is for the accounting report of a node, but ${JSON.stringify(file)} would be an audit file: leave it out, ` +

@@ -5,12 +5,18 @@ import { basename, join } from 'node:path';
 import { Argument, Option } from 'commander';
 import { openInBrowser } from '../../../adapters/process/browser.ts';
 import { buildOnFirstUse } from '../../../adapters/process/first-use.ts';
-import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
+import { packageFile } from '../../../adapters/process/version.ts';
+import { exitStatus, NotDoneError, UsageError } from '../../../cli/exit.ts';
 import { writeNamedFile } from '../../../cli/files.ts';
-import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
-import { json } from '../../../common/text.ts';
+import type { LocalRun, LocalVerb } from '../../../cli/local/local-verbs.ts';
+import { harmless, json } from '../../../common/text.ts';
 import type { PageContent } from '../../../web/viewer/page.ts';
+import type { VerifiedFile } from '../compare.ts';
+import { chainOptions } from './chain-option.ts';
+import { chainChecker, expectOnChain } from './check-chain.ts';
 import { verifier } from './verify.ts';
+
+const EXAMPLE = 'docs/operating/breach.audit.gz';
 
 const otherFiles = () =>
   new Argument(
@@ -28,9 +34,20 @@ export const auditViewVerb: LocalVerb = {
     'loads nothing.',
   example: 'runnel audit view channel.audit',
   args: [new Argument('[file]', 'File written by `runnel audit export`'), otherFiles()],
-  options: [new Option('--out <path>', 'Write the page to this file, and open no browser')],
-  async run({ args, options, json: asJson, surroundings }) {
-    const page = await pageOf(await filesAt(args), '');
+  options: [
+    new Option('--example', 'Show an example: a breach and its penalty').conflicts(['chain', 'bitcoind']),
+    new Option('--out <path>', 'Write the page to this file, and open no browser'),
+    ...chainOptions,
+  ],
+  async run(call) {
+    const { args, options, json: asJson, surroundings } = call;
+    if (options.example === true && args[0] !== undefined)
+      throw new UsageError('expected either a file or --example, got both', 'runnel audit view --example');
+    const checkChain = await chainChecker(call);
+    const files = await filesAt(options.example === true ? [packageFile(EXAMPLE)] : args);
+    // The page verifies the files itself. Only the chain's answers need them verified here.
+    const chain = checkChain && (await checkChain((await verified(files, call)).map(({ report }) => report)));
+    const page = await pageOf({ files, summary: '', chain });
     const named = options.out as string | undefined;
     const path = named ?? join(mkdtempSync(join(tmpdir(), 'runnel-audit-')), 'audit.html');
     writeNamedFile(path, page);
@@ -51,29 +68,26 @@ export const auditReportVerb: LocalVerb = {
   options: [
     new Option('--html', 'Write HTML, which is the default'),
     new Option('--out <path>', 'Write to this file (default: the name of the first file, and .html)'),
+    ...chainOptions,
   ],
-  async run({ args, options, json: asJson, surroundings }) {
-    const [{ judgeFiles }, { headlineOfAll, isFaultless }, { renderJudgement }] = await Promise.all([
-      import('../judge-files.ts'),
-      import('../report-words.ts'),
-      import('./text.ts'),
-    ]);
-    const verify = await verifier(surroundings, asJson);
+  async run(call) {
+    const { args, options, json: asJson, surroundings } = call;
+    const checkChain = await chainChecker(call);
+    const [{ judgeVerified }, { headlineOfAll, isFaultless, rulingsOf, verdictLine }, { renderJudgement }] =
+      await Promise.all([import('../judge-files.ts'), import('../report-words.ts'), import('./text.ts')]);
     const files = await filesAt(args);
-    const judgement = judgeFiles(
-      files.map(
-        ({ path }) =>
-          (each) =>
-            verify(path, each),
-      ),
-    );
+    const checked = await verified(files, call);
+    const chain = await checkChain?.(checked.map(({ report }) => report));
+    const judgement = judgeVerified(checked, chain);
     const isCorrect = isFaultless(judgement);
     const path = (options.out as string | undefined) ?? `${args[0]}.html`;
     const names = files.map(({ name }) => name);
-    writeNamedFile(path, await pageOf(files, renderJudgement(judgement, names)));
-    const words = `${headlineOfAll(judgement)}\nThe report is in ${path}`;
+    writeNamedFile(path, await pageOf({ files, summary: renderJudgement(judgement, names), chain }));
+    const verdicts = rulingsOf(judgement).map(({ verdict }) => harmless(verdictLine(verdict)));
+    const words = [...verdicts, headlineOfAll(judgement), `The report is in ${path}`].join('\n');
     surroundings.out(`${asJson ? json({ path, isCorrect }) : words}\n`);
     if (isCorrect) return;
+    expectOnChain(judgement.reports);
     const { failure } =
       [...judgement.comparisons.map(({ report }) => report), ...judgement.reports].find((each) => each.failure) ?? {};
     throw new NotDoneError(exitStatus.failed, failure?.code ?? 'audit_divergence', 'the report names a fault');
@@ -98,8 +112,16 @@ async function filesAt(args: readonly (string | undefined)[]): Promise<NamedFile
   }
 }
 
-async function pageOf(files: PageContent['files'], summary: string): Promise<string> {
+async function verified(
+  files: readonly NamedFile[],
+  { surroundings, json: asJson }: LocalRun,
+): Promise<VerifiedFile[]> {
+  const [verify, { verifiedFile }] = await Promise.all([verifier(surroundings, asJson), import('../compare.ts')]);
+  return files.map(({ path }) => verifiedFile((options) => verify(path, options)));
+}
+
+async function pageOf(content: PageContent): Promise<string> {
   const { viewerPage } = await import('../../../web/viewer/page.ts');
   await buildOnFirstUse('viewer');
-  return viewerPage({ files, summary });
+  return viewerPage(content);
 }

@@ -118,6 +118,6 @@ function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefin
     isUnresolved && 'The file ends before all outputs of the close are spent. A later export would show the rest.',
     chain === undefined &&
       transactions.length > 0 &&
-      `The chain was not checked: --chain would confirm ${ending === undefined ? 'the funding output' : 'the close'}.`,
+      `The chain was not checked: \`runnel audit verify --chain\` would confirm ${ending === undefined ? 'the funding output' : 'the close'}.`,
   ].filter((gap) => gap !== false);
 }
