@@ -8,7 +8,8 @@ import { atOnce } from '../../../src/common/runtime/slices.ts';
 import { verifyTexts } from '../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/features/all/node.ts';
-import { readHeader } from '../../../src/features/audit/header.ts';
+import { readEntryLine } from '../../../src/features/audit/entry-line.ts';
+import { versionFor } from '../../../src/features/audit/version.ts';
 import { checkChannels } from '../../../src/lightning/channels/channel-check.ts';
 import { PartSender } from '../../../src/lightning/payments/sending/part-sender.ts';
 import { CurrentTurn } from '../../../src/lightning/payments/switch/current-turn.ts';
@@ -82,13 +83,13 @@ it('a payload that waits for an offline peer survives a restart, and a repair fr
   expect(await received()).toEqual({ payload, numVerified: 3 });
 });
 
-it.each([100, 272])('audit files have version 9, and only the digest of a payload of %i bytes', async (length) => {
+it.each([100, 272])('audit entries need version 9, and only the digest of a payload of %i bytes', async (length) => {
   const { mesh, c, d, payload, settle } = await holding(length);
   await settle();
   const { channelId } = (await mesh.outcome(nodeApi(d.node).channels({}))).channels[0]!;
   for (const node of [c, d]) {
     const lines = await mesh.outcome(exportOf(node, channelId));
-    expect([verifyTexts(lines).failure, readHeader(lines[0]!).version]).toEqual([undefined, 9]);
+    expect([verifyTexts(lines).failure, versionFor(lines.slice(1).map(readEntryLine))]).toEqual([undefined, 9]);
     expect(lines.join()).not.toContain(hexOf(payload.subarray(-32)));
   }
 });

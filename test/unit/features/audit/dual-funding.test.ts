@@ -80,7 +80,7 @@ describe('a dual-funded channel whose first attempt of two has confirmed', () =>
     }
     const exported = ['signed', 'replaced', 'open'].map((stage) => files[stage]![0]);
     expect(exported.map((lines) => versionFor(lines.slice(1).map(readEntryLine)))).toEqual([5, 6, 6]);
-    expect(exported.map(([header]) => readHeader(header!).version)).toEqual([8, 8, 8]);
+    expect(exported.map(([header]) => readHeader(header!).version)).toEqual([8, 8, 10]);
   });
 
   it('lists the attempts, and then both contributions to the one in the chain', () => {

@@ -5,8 +5,9 @@ import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { readHeader, type AuditHeader } from '../../../../src/features/audit/header.ts';
+import { OnChainRecorder } from '../../../../src/features/audit/on-chain/recorder.ts';
 import { exportOf, IN, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
-import { channelOf, isClosed, loseFrom, mineUntil, openBetween, tell } from '../../../harness/endings/endings.ts';
+import { channelOf, isClosed, mineUntil, openBetween, tell } from '../../../harness/endings/endings.ts';
 
 async function headerOf(mesh: Mesh, node: MeshNode, channelId?: string): Promise<AuditHeader> {
   const lines = await mesh.outcome(exportOf(node, channelId));
@@ -53,18 +54,26 @@ it('both sides export the funding transaction, a splice, and the blocks of a for
 });
 
 it('an export works while the backend is down or hangs, and describes the channel as it is after the wait', async () => {
-  const { mesh, alice, bob } = await SplicedChannel.open();
+  const channel = await SplicedChannel.open();
+  const { mesh, alice, bob } = channel;
   onTestFinished(() => mesh.end());
   for (const { node } of mesh.nodes) vi.spyOn(node.options.chain, 'blockAt').mockRejectedValue(new Error('down'));
   expect(inHex(await headerOf(mesh, alice))).toEqual({ ...truthOf(mesh, 1), blocks: [] });
   expect(await headerOf(mesh, bob)).not.toHaveProperty('onChain');
 
   vi.spyOn(bob.node.options.chain, 'blockAt').mockReturnValue(new Promise(() => {}));
+  expect(await headerOf(mesh, bob)).not.toHaveProperty('onChain');
+
+  const wait = Promise.withResolvers<undefined>();
+  const spy = vi.spyOn(OnChainRecorder.prototype, 'recordOf').mockReturnValue(wait.promise);
+  onTestFinished(() => spy.mockRestore());
   const exported = exportOf(bob);
-  const fulfill = loseFrom(bob, alice.nodeId, 'update_fulfill_htlc');
-  mesh.pay(alice, bob, 1_000_000n).catch(() => {});
-  await mesh.until('Bob has a preimage that Alice lacks', fulfill.hasLost);
-  expect(readHeader((await mesh.outcome(exported))[0]!).withheld).toBeDefined();
+  await channel.splice(alice, IN);
+  await channel.lock();
+  wait.resolve(undefined);
+  const { shortChannelId, formerFundings } = channelOf(bob, alice).data;
+  expect(formerFundings).toHaveLength(1);
+  expect(readHeader((await mesh.outcome(exported))[0]!).shortChannelId).toBe(shortChannelId);
 });
 
 it('a light node exports the funding transaction, and answers a lookup', async () => {
