@@ -15,7 +15,8 @@ interface Feature {
 
 /**
  * The features that we know. They come from BOLT 9, "Assigned Feature Flags", from the taproot channels extension, from
- * bLIPs 3, 39 and 50, and from lnd (`amp`). `option_htlc_output_limit` is Runnel's own.
+ * bLIPs 3, 39 and 50, and from lnd (`amp`). `option_htlc_output_limit` and `option_channel_attestation` are Runnel's
+ * own.
  */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
@@ -50,6 +51,7 @@ export const FEATURES = {
   option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },
   option_htlc_output_limit: { bit: 302 },
+  option_channel_attestation: { bit: 304 },
   option_supports_lsps: { bit: 728 },
 } as const satisfies Readonly<Record<string, Feature>>;
 

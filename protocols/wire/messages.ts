@@ -9,6 +9,7 @@
  * 5. Decoding does no I/O. A decoded message holds copies of the input bytes, so later changes to the input buffer do
  *    not affect the message.
  */
+import { attestationMessages } from './attestation.ts';
 import { blipMessages } from './blips.ts';
 import { bolt1Messages } from './bolt1.ts';
 import { bolt2Messages } from './bolt2.ts';
@@ -31,6 +32,7 @@ export const messageTables = {
   ...bolt7Messages,
   ...blipMessages,
   ...streamMessages,
+  ...attestationMessages,
 };
 
 export type MessageName = keyof typeof messageTables;

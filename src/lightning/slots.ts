@@ -58,6 +58,8 @@ export interface FeatureTerms {
   readonly maxPurchaseRiskSat?: Sat;
   /** Whether the node acts as an LSP, which it advertises in its feature bits. */
   readonly isProvider?: boolean;
+  /** Whether the owner lets the node exchange `channel_attestation` with its peers. */
+  readonly attestsChannels?: boolean;
 }
 
 export interface Range {

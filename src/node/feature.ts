@@ -1,5 +1,6 @@
 /** The interfaces in this file are the only way for a feature module to plug into a node. */
 import type { NodeId } from '../../protocols/units.ts';
+import type { MessageOf } from '../../protocols/wire/messages.ts';
 import type { Answers, Methods } from '../api/method.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
 import type { TurnParticipant } from '../common/runtime/turn.ts';
@@ -39,6 +40,10 @@ export interface Running<Table extends Methods = Methods> {
   /** Called once the node has caught up with the chain, before any peer connects. */
   beforePeers?(): void;
   afterPeers?(): void;
+  /** Called when a peer has connected or disconnected, before its channels hear of that. */
+  peerChanged?(nodeId: NodeId, isUp: boolean): void;
+  /** Called outside a turn, so the channel may not have handled the peer's earlier messages yet. */
+  attestationReceived?(nodeId: NodeId, message: MessageOf<'channel_attestation'>): void;
   /** Called after a channel has changed, once the change is on disk. */
   channelChanged?(channel: LiveChannel): void;
   /** Called whenever the node has processed all known blocks. */

@@ -330,6 +330,9 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     onStream: (nodeId, message) => peerStreams.message(nodeId, message),
     onOnionMessage: (nodeId, message) => parts.messenger.receive(nodeId, message),
     onLsps: (nodeId, payload) => parts.lsps.receive(nodeId, payload),
+    onAttestation(nodeId, message) {
+      for (const feature of Object.values(parts.features)) feature.attestationReceived?.(nodeId, message);
+    },
     storage: parts.peerStorage,
     onReestablish: (channel, message, turn) => parts.unverifiedChannels.heard(channel, message, turn),
     onSpliceSigned: (channel, turn) => parts.splicer.signed(channel, turn),
@@ -339,6 +342,7 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });
       peerStreams.peerChanged(nodeId, isUp);
+      for (const feature of Object.values(parts.features)) feature.peerChanged?.(nodeId, isUp);
       if (isUp) backups.peerConnected(nodeId);
       else parts.lsps.peerDisconnected(nodeId);
       if (isUp) gossip.peerConnected(nodeId, hasFeature(peers.features(nodeId), 'gossip_queries'));

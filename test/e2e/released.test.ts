@@ -114,6 +114,15 @@ describe('a node with the data folder of a released version', () => {
     expect(await alice.client.pay({ invoice: invoice! })).toMatchObject({ status: 'succeeded' });
   });
 
+  it('gets the attestation of a channel from its peer', async () => {
+    const { client } = nodeNamed('alice');
+    const [channel] = (await client.channels({ state: 'normal' })).channels;
+    await vi.waitFor(async () => {
+      const { header } = await client.audit({ channel: channel!.channelId });
+      expect(JSON.parse(header)).toHaveProperty('attestation');
+    }, WAITING);
+  });
+
   it('notes what it buys and sells by HTTP from now on', async () => {
     const [alice, carol] = [nodeNamed('alice').client, nodeNamed('carol').client];
     expect([(await alice.purchases()).total, (await carol.sales()).total]).toEqual([0, 0]);

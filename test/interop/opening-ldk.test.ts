@@ -3,9 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { formatScid } from '../../protocols/gossip/short-channel-id.ts';
+import { MESSAGE_TYPE_NUMBERS } from '../../protocols/wire/messages.ts';
 import { fundWallets } from '../../src/devnet/cluster/funding.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { waitUntil } from '../../src/devnet/cluster/wait.ts';
+import { UNKNOWN_MESSAGE } from '../harness/ldk/log.ts';
 import type { LdkNode } from '../harness/ldk/node.ts';
 import { Interop, lightningAddress } from '../harness/ldk/nodes.ts';
 
@@ -62,6 +64,12 @@ it('carries more than 2^32 msat over a large private channel', async () => {
   });
   const invoice = await other.invoice({ amountMsat: 2n ** 33n });
   expect(await runnel.client.pay({ invoice })).toMatchObject({ status: 'succeeded' });
+});
+
+it('sends LDK no attestation, since LDK does not offer the feature', () => {
+  expect(other.log().join('\n')).not.toContain(
+    `${UNKNOWN_MESSAGE} of type ${MESSAGE_TYPE_NUMBERS.channel_attestation}`,
+  );
 });
 
 it('forwards over channels that no block has yet, by their aliases', async () => {

@@ -39,8 +39,8 @@ export interface NodeSigner {
   /** Signs a BOLT 7 message. `hash` is the double SHA-256 of the message's signed part. */
   signGossip(hash: Uint8Array): Uint8Array;
   /**
-   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`). The hash is domain-separated, so
-   * nobody can pass the signature off as the signature of a Lightning message.
+   * Signs an audit file's header or a channel's attestation (see `headerHash` and `attestedHash`). The hashes are
+   * domain-separated, so nobody can pass the signature off as the signature of a Lightning message.
    */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns a signature of 65 bytes, with the recovery id last (BOLT 11, "Data Part"). */
@@ -154,9 +154,7 @@ export interface ChannelSigner {
   signMutualClose(sighash: Uint8Array): Uint8Array;
   /** Signs a splice transaction's shared input, which spends the current funding output. */
   signSplice(sighash: Uint8Array): Uint8Array;
-  /**
-   * Signs an audit file with the funding key. `hash` is the hash of the file's header, as in `NodeSigner.signAudit`.
-   */
+  /** Signs the same hashes as `NodeSigner.signAudit`, with the funding key. */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns the `bitcoin_signature` of BOLT 7's `announcement_signatures`. */
   signChannelAnnouncement(hash: Uint8Array): Uint8Array;

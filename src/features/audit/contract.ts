@@ -6,6 +6,8 @@ import { method } from '../../api/method.ts';
 import { auditchain } from './on-chain/contract.ts';
 import { journalstory } from './story/contract.ts';
 
+export { optionsOf, settings } from './attestation/settings.ts';
+
 export const methods = {
   journalstory,
   auditchain,

@@ -6,9 +6,11 @@ import { findChannel } from '../../api/answers/refs/find-channel.ts';
 import { ApiError } from '../../api/errors.ts';
 import { feature } from '../../node/feature.ts';
 import type { Node } from '../../node/node.ts';
+import { AttestationExchange } from './attestation/exchange.ts';
+import { attestationMigrations, AttestationStore } from './attestation/store.ts';
 import * as contract from './contract.ts';
-import { NO_GOSSIP, type AuditGossip, type OnChainRecord } from './header.ts';
-import { ExportError, makeHeader, type SignedHeader } from './make-header.ts';
+import { NO_GOSSIP, type AuditGossip } from './header.ts';
+import { ExportError, makeHeader, type HeaderExtras, type SignedHeader } from './make-header.ts';
 import type { NodeNotes } from './notes.ts';
 import { answerAuditChain } from './on-chain/answer.ts';
 import { OnChainRecorder } from './on-chain/recorder.ts';
@@ -17,10 +19,18 @@ import { JournalStories } from './story/stories.ts';
 /** Gives the header of an audit file, whose other lines come from `journal`, and tells a channel's story. */
 export const audit = feature({
   contract,
+  migrations: { attestations: attestationMigrations },
+  terms: ({ refusesAttestation }) => ({ attestsChannels: !refusesAttestation }),
   create(node) {
     const stories = new JournalStories(node.channelStore);
     const recorder = new OnChainRecorder(node);
+    const attestations = new AttestationStore(node.options.database);
+    const exchange = new AttestationExchange(node, attestations);
     return {
+      attestations,
+      peerChanged: (nodeId, isUp) => exchange.peerChanged(nodeId, isUp),
+      attestationReceived: (nodeId, message) => exchange.receive(nodeId, message),
+      channelChanged: (channel) => exchange.channelChanged(channel),
       api: {
         auditchain: (input) => answerAuditChain(node.options, input),
         journalstory: async ({ channel }) => {
@@ -32,7 +42,8 @@ export const audit = feature({
           const onChain = await recorder.recordOf(before);
           // The channel may have learned a preimage meanwhile, which its old state would not withhold.
           const channel = shownAt(node, before.snapshot.data.channelIndex) ?? before;
-          const { header, text, signatures } = await headerOf(node, channel, onChain);
+          const attestation = attestations.get(channel.snapshot.data);
+          const { header, text, signatures } = await headerOf(node, channel, { onChain, attestation });
           return {
             channelId: hexOf(header.channelId),
             header: text,
@@ -48,11 +59,7 @@ export const audit = feature({
   },
 });
 
-async function headerOf(
-  node: Node,
-  { snapshot, htlcs }: ShownChannel,
-  onChain: OnChainRecord | undefined,
-): Promise<SignedHeader> {
+async function headerOf(node: Node, { snapshot, htlcs }: ShownChannel, extras: HeaderExtras): Promise<SignedHeader> {
   const {
     channelStore: store,
     options: { signer, clock },
@@ -66,7 +73,7 @@ async function headerOf(
       now: clock.now(),
       software: node.options.version,
       notes: notesOf(node, snapshot.data),
-      onChain,
+      ...extras,
     });
   } catch (error) {
     if (!(error instanceof ExportError)) throw error;

@@ -46,6 +46,17 @@ const withLargeChannels = (features: Uint8Array, { maxFundingSatoshis }: Channel
 
 export const initFeatures = encodeFeatures({ ...spoken, option_htlc_output_limit: 'optional' });
 
+type AttestationOptions = Pick<LightningOptions, 'attestsChannels'> & { readonly signer: Pick<Signer, 'isRemote'> };
+
+/** A validating signer refuses to sign an attestation. */
+export const offersAttestation = ({ attestsChannels, signer }: AttestationOptions): boolean =>
+  attestsChannels === true && !signer.isRemote;
+
+export const withAttestation = (features: Uint8Array, options: AttestationOptions): Uint8Array =>
+  offersAttestation(options)
+    ? combineFeatures(features, encodeFeatures({ option_channel_attestation: 'optional' }))
+    : features;
+
 /** The features in `node_announcement`: the standard ones of `init`, and keysend (bLIP 3). */
 export const nodeFeatures = encodeFeatures({ ...spoken, keysend: 'optional' });
 

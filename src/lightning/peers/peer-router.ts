@@ -36,6 +36,7 @@ export interface PeerRouterOptions {
   readonly onStream: (nodeId: NodeId, message: StreamMessage) => void;
   readonly onOnionMessage: (nodeId: NodeId, message: MessageOf<'onion_message'>) => void;
   readonly onLsps: (nodeId: NodeId, payload: Uint8Array) => void;
+  readonly onAttestation?: (nodeId: NodeId, message: MessageOf<'channel_attestation'>) => void;
   readonly storage: Pick<PeerStorage, 'message' | 'mayBeLost'>;
   /** Called within the turn, before the channel gets the message. */
   readonly onReestablish?: UnverifiedChannels['heard'];
@@ -108,6 +109,9 @@ export class PeerRouter implements PeerHandlers {
         return;
       case 'lsps':
         this.#options.onLsps(nodeId, message.payload);
+        return;
+      case 'channel_attestation':
+        this.#options.onAttestation?.(nodeId, message);
         return;
       case 'peer_storage':
       case 'peer_storage_retrieval':

@@ -31,7 +31,7 @@ import { ChannelUpdates } from '../../lightning/gossip/own/channel-updates.ts';
 import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.ts';
 import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
-import { initFeatures, nodeFeatures, asChosen } from '../../lightning/peers/offered-features.ts';
+import { initFeatures, nodeFeatures, asChosen, withAttestation } from '../../lightning/peers/offered-features.ts';
 import { peerLog } from '../../lightning/peers/peer-log.ts';
 import { PeerManager } from '../../lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../lightning/peers/peer-store.ts';
@@ -75,7 +75,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     // Use a getter to compute our feature bits on demand. They depend on the chain backend's version, which is not
     // known yet at this point.
     get features() {
-      return asChosen(initFeatures, options);
+      return asChosen(withAttestation(initFeatures, options), options);
     },
     chainHash,
     ...(peerTiming && { timing: peerTiming }),

@@ -55,7 +55,10 @@ export function sampleFor(party: Party, peer: Party): { readonly [N in MessageNa
   });
   const samples: {
     readonly [
-      N in Exclude<MessageName, Bolt1 | Gossip | 'onion_message' | 'lsps' | StreamMessage['type']>
+      N in Exclude<
+        MessageName,
+        Bolt1 | Gossip | 'onion_message' | 'lsps' | 'channel_attestation' | StreamMessage['type']
+      >
     ]: MessageOf<N>;
   } = {
     open_channel: {

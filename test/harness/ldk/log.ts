@@ -5,6 +5,8 @@ const KEPT_LINES = 2_000;
 const TAIL_LINES = 25;
 const TAIL_WIDTH = 250;
 
+export const UNKNOWN_MESSAGE = 'Received unknown odd message';
+
 /** What LDK says, its last lines. */
 export class LdkLog {
   /** For the library, which holds it weakly. */
@@ -14,7 +16,8 @@ export class LdkLog {
   constructor(level = ldk.Level.LDKLevel_Debug) {
     this.logger = ldk.Logger.new_impl({
       log: (record) => {
-        if (record.get_level() >= level) this.add(line(record));
+        // LDK only traces a message that it does not know.
+        if (record.get_level() >= level || record.get_args().includes(UNKNOWN_MESSAGE)) this.add(line(record));
       },
     });
   }

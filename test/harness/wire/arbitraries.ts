@@ -311,6 +311,11 @@ export const arbitraries: { [N in MessageName]: Arbitrary<MessageOf<N>> } = {
     {},
   ),
   onion_message: message('onion_message', { pathKey: point, onionMessagePacket: data }, {}),
+  channel_attestation: message(
+    'channel_attestation',
+    { channelId: bytes32, nodeSignature: signature, fundingSignature: signature, flags: u8 },
+    {},
+  ),
   ask_stream_terms: message('ask_stream_terms', {}, {}),
   stream_terms: message(
     'stream_terms',

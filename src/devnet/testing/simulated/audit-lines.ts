@@ -4,10 +4,10 @@ import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import { entryLine } from '../../../features/audit/entry-line.ts';
 import { headerLine, NO_GOSSIP } from '../../../features/audit/header.ts';
 import type { Line } from '../../../features/audit/lines.ts';
-import { signedHeader } from '../../../features/audit/make-header.ts';
+import { signedHeader, type HeaderExtras } from '../../../features/audit/make-header.ts';
 import type { AuditReport } from '../../../features/audit/report.ts';
 import { verifyLines, type VerifyOptions } from '../../../features/audit/verify.ts';
-import { versionFor } from '../../../features/audit/version.ts';
+import { versionFor, versionOfHeader } from '../../../features/audit/version.ts';
 import { entryText, type ChainedEntry } from '../../../lightning/channels/journal.ts';
 import type { MeshNode } from './node.ts';
 
@@ -20,6 +20,7 @@ export function auditLines(
   data: ChannelData,
   signer: Pick<Signer, 'node' | 'channel'>,
   gossip = NO_GOSSIP,
+  extras: HeaderExtras = {},
 ): string[] {
   const { channelId, funding, remote } = data;
   const [first, last] = [entries[0], entries.at(-1)];
@@ -33,7 +34,8 @@ export function auditLines(
     throw new Error('expected the journal of a funded channel');
   }
   const facts = {
-    version: versionFor(entries),
+    ...extras,
+    version: Math.max(versionFor(entries), versionOfHeader(data, extras)),
     gossip,
     now: 1_700_000_000_000,
     software: 'test',
@@ -57,7 +59,9 @@ export function auditFiles(
       const { data, value } = store.load(index) ?? {};
       if (data?.funding === undefined || (data.localCommitmentNumber === 0 && value?.lifecycle === 'normal')) continue;
       const peer = peers.find(({ nodeId }) => nodeId === hexOf(data.remoteNodeId));
-      const lines = auditLines(store.journal(index, 0, Number.MAX_SAFE_INTEGER), data, options.signer);
+      const entries = store.journal(index, 0, Number.MAX_SAFE_INTEGER);
+      const attestation = node.features.audit.attestations.get(data);
+      const lines = auditLines(entries, data, options.signer, NO_GOSSIP, { attestation });
       files[`${name}-${peer?.name}-${index}`] = `${lines.join('\n')}\n`;
     }
   }

@@ -5,6 +5,8 @@ import { unownedMsat } from '../../../../../machines/channel/invariants.ts';
 import type { Side } from '../../../../../machines/htlc/htlc-states.ts';
 import type { OutputHtlc } from '../../../../../machines/onchain/output.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
+import { attestedHash } from '../../../../features/audit/attestation/attestation.ts';
+import { settledTerms } from '../../../../features/audit/attestation/exchange.ts';
 import { settlementOf, type Settlement } from '../../../../lightning/channels/settlement.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
@@ -36,8 +38,15 @@ export function channelFaults(channel: MeshChannel, allowsForcedClose: boolean):
     ...[a, b].flatMap(({ data }) => expect(isExcused(data), `it failed: ${data.failure?.reason}`)),
     ...expect(spends[0] === spends[1], 'the ends saw different closing transactions'),
     ...expect(lineOf(a.data, 'local') === lineOf(b.data, 'remote'), 'the ends report different splices'),
+    ...expect(attestTheSame(a.data, b.data), 'the ends would attest different terms'),
     ...(isForced(opener) ? shareFaults(channel) : commitmentFaults(channel)),
   ].map((what) => `${name}: ${what}`);
+}
+
+/** A node with a validating signer attests nothing, and lowers the peer's `max_accepted_htlcs` in its own data. */
+function attestTheSame(...ends: readonly ChannelData[]): boolean {
+  const terms = ends.flatMap((data) => (data.signing ? [] : (settledTerms(data) ?? [])));
+  return new Set(terms.map((each) => hexOf(attestedHash(each)))).size <= 1;
 }
 
 /** Names the funding transactions that were locked or accepted, and one side's contribution to each splice. */
