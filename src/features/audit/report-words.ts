@@ -11,7 +11,7 @@ export const GRADE_TITLES: Readonly<Record<Grade, string>> = {
 
 export const verdictLine = ({ grade, text }: Verdict): string => `${GRADE_TITLES[grade].toUpperCase()}: ${text}`;
 
-export const ALIAS_WARNING = 'Anybody can choose any alias. Only the node ids identify the two sides.';
+export const ALIAS_WARNING = 'Anybody can choose any alias, so check the node ids.';
 
 export const isOffChain = ({ chain }: AuditReport): boolean => chain?.hasAllTransactions === false;
 

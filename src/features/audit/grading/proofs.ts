@@ -56,9 +56,9 @@ export function peersClose(file: Case): SoundFile | undefined {
 const TITLES = { funding: 'Funding transaction', splice: 'Splice', close: 'Closing transaction', claim: 'Claim' };
 
 const shown = (transactions: readonly ChannelTransaction[]): Evidence[] =>
-  transactions.flatMap(({ role, txid, blockHeight, blockHash }): Evidence[] => [
+  transactions.flatMap(({ role, txid, blockHeight, blockHash = '', isConfirmed }): Evidence[] => [
     { kind: 'transaction', label: TITLES[role], value: txid },
-    ...(blockHash === undefined ? [] : [{ kind: 'block', label: `Block ${blockHeight}`, value: blockHash } as const]),
+    ...(isConfirmed ? [{ kind: 'block', label: `Block ${blockHeight}`, value: blockHash } as const] : []),
   ]);
 
 export const commitmentEvidence = ({ built, signature }: Committed): Evidence[] => [

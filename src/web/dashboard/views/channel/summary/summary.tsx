@@ -52,9 +52,7 @@ export function Summary(props: {
   return (
     <section class={`panel channel-summary ${isLong ? 'long' : ''}`} aria-label="What happened">
       <h2>{headline}</h2>
-      <p class="muted screen-only">
-        Choose a sentence to see {isGraded ? 'its evidence, and its steps' : 'it'} in the chart.
-      </p>
+      <p class="muted screen-only">Choose a sentence to see {isGraded ? 'its evidence' : 'it in the chart'}.</p>
       <ol>
         {sentences.map(({ text, topics, sequence, paymentHash, grade, reason = '', evidence = [] }, place) => (
           <li key={place} class={place === chosen ? 'chosen' : undefined}>
