@@ -8,7 +8,10 @@ import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { hexOf } from '../../protocols/hex.ts';
+import { verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { chartOf } from '../../src/web/statechart/charts.ts';
+import { viewerPage } from '../../src/web/viewer/page.ts';
+import { closedChannel, findingsOf } from '../harness/audit/closed-channels.ts';
 import { endedChannel } from '../harness/audit/ended-channel.ts';
 import { SplicedChannel } from '../harness/audit/spliced-channel.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
@@ -19,8 +22,8 @@ import { filesOf, lineOfThree, rest } from '../harness/mesh/sequences.ts';
 const HOSTILE = '<img src=x onerror=alert(1)><!--<script>';
 /** The peer ends the channel with this error. */
 const ERROR = `this node gives up </script>${HOSTILE}`;
-const CORRECT = 'Everything in the file is correct.';
-const AGREE = 'Both files are correct, and agree on every commitment that both contain.';
+const CORRECT = 'The file passes all checks of its hashes, signatures and balances.';
+const AGREE = 'Both files pass all checks, and agree on every commitment that both contain.';
 
 describeInBrowser('the viewer of audit files', () => {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-viewer-'));
@@ -45,6 +48,8 @@ describeInBrowser('the viewer of audit files', () => {
 
   const choose = (label: string | RegExp, ...paths: string[]) => visitor.page.getByLabel(label).setInputFiles(paths);
 
+  const unfold = (title: string) => visitor.find('heading', new RegExp(`^${title}$`)).click();
+
   beforeAll(async () => {
     const { files } = await endedChannel(ERROR);
     lines = files[0];
@@ -52,7 +57,9 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await runnel('audit', 'view', '--out', join(folder, 'viewer.html'))).toMatchObject({ status: 0 });
     expect(await runnel('audit', 'report', alice, bob, '--html')).toMatchObject({
       status: 0,
-      stdout: `${AGREE}\nThe report is in ${alice}.html\n`,
+      stdout: expect.stringMatching(
+        new RegExp(`^PROVEN BY SIGNATURES: .* force closed the channel.\n${AGREE}\nThe report is in ${alice}.html\n$`),
+      ),
     });
     browser = await startBrowser();
   });
@@ -70,15 +77,17 @@ describeInBrowser('the viewer of audit files', () => {
     await open('viewer.html');
     expect(await visitor.accessibilityProblems()).toEqual([]);
     await choose('Choose files', alice);
-    await visitor.seesHeading(CORRECT);
+    await visitor.sees(CORRECT);
+    await unfold('Why it closed');
     await visitor.sees(`The peer failed the channel with an error, saying: “${ERROR}”`);
     const summary = visitor.find('region', 'What happened');
     expect(await summary.textContent()).toMatch(
-      /paid the peer 250\s001\.501 sat in 2 payments.*In the end, this node got/,
+      /paid the peer 250\s001\.501 sat in 2 payments.*in the end, this node got/,
     );
     await expectOnFirstScreen(visitor, ['Lifecycle']);
     for (const picture of [/^Where the money went\. This node: /, /^Balances over time.*force close/])
       await visitor.find('img', picture).waitFor();
+    await unfold('Payments');
     await visitor.sees(/^250\s001\.501 sat in 2 HTLCs$/);
 
     await visitor.fills('Payment hash, or its first digits', 'zz');
@@ -86,14 +95,16 @@ describeInBrowser('the viewer of audit files', () => {
     await expect.poll(() => rows.count()).toBe(0);
     await visitor.fills('Payment hash, or its first digits', '');
     await rows.first().getByRole('button').first().click();
+    await visitor.find('heading', /^Entry \d+$/).click();
     await visitor.seesHeading('We sent commitment_signed');
     await visitor.press('ArrowRight');
     await visitor.seesHeading(/The peer sent revoke_and_ack/);
     expect(await visitor.accessibilityProblems()).toEqual([]);
 
     await choose("Add the peer's file", bob);
-    await visitor.seesHeading(AGREE);
+    await visitor.sees(AGREE);
     await visitor.clicks('button', `${HOSTILE}.audit`);
+    await unfold('Payments');
     await visitor.sees(/^40\s000 sat in 1 HTLC$/);
   });
 
@@ -102,7 +113,8 @@ describeInBrowser('the viewer of audit files', () => {
     execFileSync('tar', ['xzf', join(import.meta.dirname, '../released/ecc8e56.tar.gz'), '-C', folder, ...names]);
     await open('viewer.html');
     await choose('Choose files', ...names.map((name) => join(folder, name)));
-    await visitor.seesHeading(AGREE);
+    await visitor.sees(AGREE);
+    await unfold('Transitions');
     await visitor.clicks('button', 'Count transitions');
     await visitor.sees(/^Entries 0 to 36 took/);
     await visitor.clicks('button', /^Taken/);
@@ -127,7 +139,8 @@ describeInBrowser('the viewer of audit files', () => {
     channel.mesh.end();
     await open('viewer.html');
     await choose('Choose files', ...paths);
-    await visitor.seesHeading(AGREE);
+    await visitor.sees(AGREE);
+    await unfold('Funding outputs');
     const rows = visitor.find('group', 'Table of funding outputs').locator('tbody tr');
     const amounts = async (row: number) =>
       (await rows.nth(row).locator('.number').allTextContents()).map((text) => text.replaceAll(/\s/g, ''));
@@ -188,14 +201,15 @@ describeInBrowser('the viewer of audit files', () => {
 
   it('is a report with the files inside, for a phone, for paper and without scripts', async () => {
     await open('alice.audit.html', { width: 390, height: 844, theme: 'dark' });
-    await visitor.seesHeading(AGREE);
+    await visitor.sees(AGREE);
     await visitor.seesHeading('Why it closed');
     const overflow = () => visitor.page.evaluate('document.documentElement.scrollWidth - innerWidth');
     expect([await visitor.accessibilityProblems(), await overflow()]).toEqual([[], 0]);
 
     await visitor.page.setViewportSize({ width: 718, height: 1_047 });
     await visitor.page.emulateMedia({ media: 'print' });
-    await visitor.seesHeading('What the file does not prove');
+    await visitor.sees(/^trimmed HTLCs, which have no output/);
+    await visitor.sees(/^The signature of the peer in its witness/);
     expect([await visitor.find('slider', /journal/).isVisible(), await overflow()]).toEqual([false, 0]);
 
     const preview = await (await browser.newContext({ javaScriptEnabled: false })).newPage();
@@ -212,9 +226,9 @@ describeInBrowser('the viewer of audit files', () => {
       filesOf(node).map((bytes, at) => saved(`${node.name}-${at}.audit`, bytes)),
     );
     const { stdout } = await runnel('audit', 'report', ...paths, '--out', join(folder, 'way.html'));
-    expect(stdout).toMatch(/^All 4 files are correct/);
+    expect(stdout).toMatch(/^All 4 files pass all checks/m);
     await open('way.html');
-    await visitor.seesHeading(/^All 4 files are correct/);
+    await visitor.seesHeading(/^All 4 files pass all checks/m);
     await visitor.fills('Search', ` '${hash.toUpperCase()}'`);
     await visitor.press('Enter');
     await visitor.clicks('link', /^HTLC/);
@@ -227,6 +241,7 @@ describeInBrowser('the viewer of audit files', () => {
       .getByRole('link', { name: /^Node C, entry/ })
       .click();
     await visitor.seesHeading('The channel according to carol-0.audit');
+    await unfold('Payments');
     await visitor.clicks('link', /^Sequence of/);
     await visitor.seesHeading('Its messages');
     for (const [width, media] of [
@@ -253,10 +268,58 @@ describeInBrowser('the viewer of audit files', () => {
     );
   });
 
+  it.each([
+    ['cooperative', 'Proven by signatures: Both sides signed a cooperative close.', 'proven', 'good'],
+    ['force', 'Proven by signatures: bob (…) force closed the channel.', 'proven', 'proven'],
+    ['breach', 'Proven by signatures: bob (…) cheated: it broadcast a revoked commitment.', 'bad', 'bad'],
+  ] as const)(
+    'has the verdict, the txids and the story of a %s close on its first screen',
+    async (close, text, ...tones) => {
+      const { channel, alice: lines } = await closedChannel(close);
+      const chain = await findingsOf(channel, [verifyTexts(lines)]);
+      const unattested = channel.linesOf(channel.alice);
+      channel.mesh.end();
+      async function show(name: string, texts: readonly string[], findings?: typeof chain): Promise<string> {
+        const files = [{ name: 'alice.audit', bytes: new TextEncoder().encode(texts.join('\n')) }];
+        await visitor.page.goto(pathToFileURL(saved(name, viewerPage({ files, summary: '', chain: findings }))).href);
+        const tone = /verdict-(\w+)/.exec((await visitor.page.locator('.ruling').getAttribute('class'))!)![1];
+        await expectOnFirstScreen(visitor, ['Lifecycle']);
+        const shots = process.env.RUNNEL_SCREENSHOTS;
+        if (shots !== undefined) await visitor.page.screenshot({ path: join(shots, `audit-${close}-${name}.png`) });
+        const verdict = await visitor.page.locator('.ruling h2').textContent();
+        return `${tone} ${verdict!.replace(/\w{16}/, '…')}`;
+      }
+      await open('viewer.html', { width: 1_280, height: 800 });
+      expect(await show('alone.html', lines)).toBe(`${tones[0]} ${text}`);
+      for (const { role, txid } of verifyTexts(lines).transactions!)
+        if (role !== 'claim') expect(await visitor.find('region', 'Verdict').textContent()).toContain(txid);
+      expect(await visitor.page.locator('details.folded[open]').count()).toBe(0);
+      const signature = visitor.page.getByText('The signature of bob in its witness');
+      expect(await signature.isVisible()).toBe(false);
+      await visitor.clicks('button', /^(Both sides signed|bob force closed|bob cheated)/);
+      await signature.waitFor();
+      expect(await visitor.accessibilityProblems()).toEqual([]);
+
+      expect(await show('chain.html', lines, chain)).toMatch(new RegExp(`^${tones[1]} Confirmed on chain: `));
+      if (close === 'breach')
+        expect(await show('unattested.html', unattested, chain)).toMatch(
+          /^warn Not proven: According to this node's file/,
+        );
+    },
+  );
+
+  it('opens a breach with `runnel audit view --example`', async () => {
+    expect(await runnel('audit', 'view', '--example', '--out', join(folder, 'example.html'))).toMatchObject({
+      status: 0,
+    });
+    await open('example.html');
+    await visitor.seesHeading(/^Proven by signatures: bob .* cheated/);
+  });
+
   it('is opened by `runnel audit view`', async () => {
     const { status, stdout } = await run(['audit', 'view', alice], { environment: { BROWSER: 'true' } });
     visitor = await Visitor.open(browser, pathToFileURL(stdout.trim()).href);
-    await visitor.seesHeading(CORRECT);
+    await visitor.sees(CORRECT);
     rmSync(join(stdout.trim(), '..'), { recursive: true });
     expect(status).toBe(0);
   });

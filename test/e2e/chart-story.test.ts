@@ -39,7 +39,7 @@ describeInBrowser('the chart as a story', () => {
 
   async function open(look: Look): Promise<void> {
     visitor = await Visitor.open(browser, pathToFileURL(path).href, look);
-    await visitor.seesHeading('Everything in the file is correct.');
+    await visitor.sees('The file passes all checks');
   }
 
   const seesEntry = (sequence: number) => visitor.sees(new RegExp(`^as it was after entry ${sequence}$`));

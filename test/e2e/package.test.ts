@@ -253,6 +253,8 @@ describe('the package', () => {
       const { channels } = JSON.parse(await alice('channels', '--json')) as { channels: [{ channelId: string }] };
       await alice('audit', 'export', channels[0].channelId, '--out', at('channel.audit'));
       expect(await run(folder, runnel, 'audit', 'verify', 'channel.audit', '--json')).toContain('"entries"');
+      await run(folder, runnel, 'audit', 'view', '--example', '--out', 'example.html');
+      expect(readFileSync(at('example.html'), 'utf8')).toContain('breach.audit.gz');
     } finally {
       cluster.kill('SIGTERM');
     }

@@ -189,7 +189,7 @@ describeInBrowser('the playground', () => {
     const [download] = await Promise.all([visitor.page.waitForEvent('download'), submit('Export')]);
     const path = join(folder, download.suggestedFilename());
     await download.saveAs(path);
-    expect(await runnel('audit', 'verify', path, '--verbose')).toMatch(/state at the end:? +clos.*WHAT IS CORRECT\n/s);
+    expect(await runnel('audit', 'verify', path, '--verbose')).toMatch(/state at the end:? +clos.*WHAT WAS CHECKED\n/s);
   });
 
   it("replays a copied link in another browser, whatever the sender's path", async () => {

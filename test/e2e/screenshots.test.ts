@@ -1,21 +1,19 @@
 /** Takes the pictures in docs/screenshots. Skipped unless `./scripts/screenshots` asks for them. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { dashboardForPictures } from '../../scripts/animate/dashboard.ts';
+import { packageFile } from '../../src/adapters/process/version.ts';
 import { cheat } from '../../src/devnet/cluster/lessons/stories/cheat.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { startMesh } from '../../src/devnet/testing/testing.ts';
 import { viewerPage } from '../../src/web/viewer/page.ts';
-import { SplicedChannel } from '../harness/audit/spliced-channel.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { startTestCluster } from '../harness/cluster/programs.ts';
-import { isClosed, mineUntil, quiet, settled, tell } from '../harness/endings/endings.ts';
-import { Htlc } from '../harness/endings/htlc.ts';
 import { submits } from '../harness/owner.ts';
 
 const folder = process.env.RUNNEL_SCREENSHOTS;
@@ -55,27 +53,6 @@ async function trade(trader: NodeProcess, seller: NodeProcess): Promise<void> {
       spentMsat: 30_000n,
       leftMsat: amountMsat - 30_000n,
     });
-  }
-}
-
-/** Returns the audit file of a channel that is spliced, and then force closed with an HTLC that times out. */
-async function eventfulAudit(): Promise<Uint8Array> {
-  const channel = await SplicedChannel.open(1_000);
-  const { mesh, alice, bob } = channel;
-  try {
-    await channel.pay(alice, 250_000_000n);
-    await channel.pay(bob, 50_000_000n);
-    await channel.splice(alice, { kind: 'in', amountSat: 500_000n, feeratePerKw: 1_000 });
-    await channel.lock();
-    await new Htlc(mesh, alice, bob, 200_000_000n).stand();
-    await settled(mesh, alice, bob);
-    mesh.cut(alice, bob);
-    await tell(mesh, alice, bob, { type: 'forceClose' });
-    await quiet(mesh);
-    await mineUntil(mesh, 'closed', () => isClosed(alice, bob));
-    return new TextEncoder().encode(`${channel.linesOf(alice).join('\n')}\n`);
-  } finally {
-    mesh.end();
   }
 }
 
@@ -216,14 +193,14 @@ describeInBrowser('the pictures in docs/screenshots', () => {
   });
 
   it.skipIf(folder === undefined)('are taken of an audit and a lesson', async () => {
-    const files = [{ name: 'alice.audit', bytes: await eventfulAudit() }];
+    const files = [{ name: 'alice.audit', bytes: readFileSync(packageFile('docs/operating/breach.audit.gz')) }];
     const pages = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));
     const report = join(pages, 'report.html');
     writeFileSync(report, viewerPage({ files, summary: '' }));
     const browser = await startBrowser();
     try {
-      const auditor = await Visitor.open(browser, pathToFileURL(report).href, { width: 1_440, height: 1_172 });
-      await auditor.seesHeading('Everything in the file is correct.');
+      const auditor = await Visitor.open(browser, pathToFileURL(report).href, { width: 1_440, height: 900 });
+      await auditor.seesHeading(/^Proven by signatures/);
       await auditor.page.locator('.channel-chart .chart-scroll').first().waitFor();
       await auditor.page.screenshot({ path: join(folder!, 'audit-viewer.png') });
 

@@ -47,7 +47,7 @@ export async function closedChannel(close: Close): Promise<ClosedChannel> {
 
 const verified = (lines: readonly string[]) => verifiedFile((options) => verifyTexts(lines, options));
 
-function findingsOf({ mesh, alice }: SplicedChannel, reports: readonly AuditReport[]): Promise<ChainFindings> {
+export function findingsOf({ mesh, alice }: SplicedChannel, reports: readonly AuditReport[]): Promise<ChainFindings> {
   const { chain, clock } = alice.node.options;
   return mesh.outcome(lookUp(reports, backendLookup(chain, clock)));
 }
