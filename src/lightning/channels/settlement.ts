@@ -7,9 +7,11 @@ import {
   type Version,
 } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
+import { isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { onSpentFunding } from '../../../machines/channel/resolution/found-splices.ts';
 import { isMutualClose } from '../../../machines/channel/resolution/spending.ts';
+import { unexplainedOutputs } from '../../../machines/channel/resolution/unexplained.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { htlcKey, type HtlcRow, type HtlcRows } from '../../../machines/htlc/htlc-table.ts';
@@ -41,6 +43,7 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
   }
   const spent = onSpentFunding(data);
   if (ending === undefined) return withoutCommitment(spent, fundingSpend);
+  if (isBreached(data)) return afterBreach(spent);
   const confirmed = confirmedCommitment(data);
   return confirmed === undefined ? byOutputs(spent, fundingSpend) : byCommitment(data, htlcs, ...confirmed);
 }
@@ -60,6 +63,27 @@ export function confirmedCommitment(data: ChannelData): readonly [Side, Version]
   const { owner, commitmentNumber } = ending;
   if (owner === 'local') return commitmentNumber === localCommitmentNumber ? ['local', 'latest'] : undefined;
   return ['remote', commitmentNumber === remoteCommitmentNumber ? 'latest' : 'previous'];
+}
+
+/**
+ * Returns whether the confirmed commitment was revoked. If we broadcast it from a stale database, only the peer's
+ * penalty tells us so.
+ */
+export const isBreached = ({ ending, outputs }: ChannelData): boolean =>
+  ending?.perCommitmentSecret !== undefined ||
+  (ending?.owner === 'local' && outputs.some((row) => row.spend?.by === 'peer' && takingOf(row) === 'punished'));
+
+/**
+ * Gives the cheater only what it has swept. It has forfeited the rest (BOLT 5, "Revoked Transaction Close Handling"), so
+ * the commitment fee and the anchors count towards the other side's share, whoever opened the channel.
+ */
+function afterBreach(data: ChannelData): Settlement {
+  const { ending, outputs, fundingSatoshis } = data;
+  const sweptBy = (side: 'us' | 'peer'): Sat =>
+    totalOf(finalOutputs(outputs).filter(({ spend }) => spend?.by === side));
+  if (ending?.owner === 'local' || isOwnRevoked(data)) return shares(fundingSatoshis, sweptBy('us'));
+  // We cannot claim an output whose HTLC we have lost.
+  return shares(fundingSatoshis, fundingSatoshis - sweptBy('peer') - totalOf(unexplainedOutputs(data)));
 }
 
 function byCommitment(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): Settlement {
@@ -109,6 +133,15 @@ function holderOf(output: OutputRow | undefined): 'us' | 'peer' | undefined {
  */
 function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { outputs, isOpener, fundingSatoshis } = data;
+  const ours = finalOutputs(outputs).filter(({ spend }) => spend?.by !== 'peer');
+  const balances = Transaction.fromBuffer(transaction).outs.filter(({ value }) => value !== ANCHOR_SAT);
+  const costSat =
+    isOpener && formatRulesOf(data).hasFeerate ? fundingSatoshis - sumOf(balances.map(({ value }) => value)) : 0n;
+  return shares(fundingSatoshis, totalOf(ours) + costSat);
+}
+
+/** Returns the balance and HTLC outputs. The output of an HTLC transaction replaces the output that it spent. */
+function finalOutputs(outputs: readonly OutputRow[]): OutputRow[] {
   const isSpentOn = ({ outpoint }: OutputRow): boolean =>
     outputs.some(
       ({ parent }) =>
@@ -117,14 +150,11 @@ function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement
         parent.outputIndex === outpoint.outputIndex &&
         equals(parent.txid, outpoint.txid),
     );
-  const ours = outputs.filter(
-    (row) => row.kind !== 'anchor' && row.kind !== 'no_output' && row.spend?.by !== 'peer' && !isSpentOn(row),
-  );
-  const balances = Transaction.fromBuffer(transaction).outs.filter(({ value }) => value !== ANCHOR_SAT);
-  const costSat =
-    isOpener && formatRulesOf(data).hasFeerate ? fundingSatoshis - sumOf(balances.map(({ value }) => value)) : 0n;
-  return shares(fundingSatoshis, sumOf(ours.map(({ amountSat }) => amountSat)) + costSat);
+  return outputs.filter((row) => row.kind !== 'anchor' && row.kind !== 'no_output' && !isSpentOn(row));
 }
+
+const totalOf = (outputs: readonly { readonly amountSat: Sat }[]): Sat =>
+  sumOf(outputs.map(({ amountSat }) => amountSat));
 
 /**
  * Computes each side's share of the funds after a cooperative close. If we do not recognize the spending transaction as

@@ -28,7 +28,7 @@ export function missingMsat({ flow }: Story): bigint {
  */
 function faultsAt(mesh: Mesh, facts: Facts, who: Who): string[] {
   const { channelStore, options } = facts.nodes[who].node;
-  const { story } = verifyTexts(
+  const { story, state } = verifyTexts(
     auditLines(channelStore.journal(0, 0, 10_000), channelStore.load(0)!.data, options.signer),
   );
   if (story === undefined) return [`the ${who} has no story`];
@@ -60,6 +60,9 @@ function faultsAt(mesh: Mesh, facts: Facts, who: Who): string[] {
     ...Object.entries(expected).flatMap(([party, amountSat]) =>
       shareMsat(story, party as Party) === amountSat * 1_000n ? [] : `${party} should get ${amountSat} sat`,
     ),
+    ...(kind === 'revoked' && BigInt(state!.remoteMsat) !== shareMsat(story, 'peer')
+      ? [`the cheater has a balance of ${state!.remoteMsat} msat`]
+      : []),
     ...(missingMsat(story) === 0n ? [] : ['the shares do not add up']),
     ...(text.includes(words) || text.includes('but its commitment did not confirm')
       ? []

@@ -120,18 +120,11 @@ function amountOf({ output, of }: Taking, facts: Facts): bigint {
 
 /**
  * What is whose in the end, before the fee of the transaction that ended the channel: the balance there and the HTLC,
- * which a receiver has only by an output (BOLT 5, "HTLC Output Handling"). Of a revoked commitment the other side has
- * all that there is of outputs.
+ * which a receiver has only by an output (BOLT 5, "HTLC Output Handling"). A punished cheater has nothing.
  */
-export function settledMsat(mesh: Mesh, facts: Facts, who: Who): bigint {
+export function settledMsat(facts: Facts, who: Who): bigint {
   const { end, capacitySat, htlcMsat } = facts;
-  if (end.closing === 'revoked') {
-    const outs = closingOf(mesh, facts)?.transaction.outs ?? [];
-    return (
-      1000n *
-      (who === 'opener' ? capacitySat : sum(outs.filter(({ value }) => value !== ANCHOR_SAT).map(({ value }) => value)))
-    );
-  }
+  if (end.closing === 'revoked') return who === end.by ? 0n : 1000n * capacitySat;
   if (!standsInIt(end) || end.offeredBy === undefined) return balanceMsat(facts, who);
   const owner = isPaid(end) && !isDust(end.fate) ? other(end.offeredBy) : end.offeredBy;
   return balanceMsat(facts, who) + (owner === who ? htlcMsat : 0n);

@@ -58,7 +58,7 @@ async function faultsAt(mesh: Mesh, facts: Facts, who: Who): Promise<string[]> {
       },
     ],
   ] as const;
-  const localMsat = settledMsat(mesh, facts, who);
+  const localMsat = settledMsat(facts, who);
   const expected = { state: 'closed', localMsat, remoteMsat: facts.capacitySat * 1000n - localMsat, numHtlcs: 0 };
   return [
     ...told.flatMap(([what, got]) =>

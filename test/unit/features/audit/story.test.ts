@@ -201,7 +201,8 @@ describe("a channel's story", () => {
     expect([own.headline, shareMsat(own, 'node')]).toEqual(['This node broadcast a revoked commitment', 0n]);
     const api = nodeApi(bob.node);
     const { channelId } = verifyTexts(channel.linesOf(bob)).channel!;
-    const { why } = await api.channel({ channel: channelId });
+    const { why, localMsat, remoteMsat, capacitySat } = await api.channel({ channel: channelId });
+    expect([localMsat, remoteMsat]).toEqual([0n, capacitySat * 1_000n]);
     expect.soft(why?.text).toMatch(/^This node's revoked commitment 0 has confirmed/);
     expect.soft(JSON.stringify(why)).not.toMatch(/cheated|revoke_and_ack/);
     expect(partsOf(story)).toEqual([

@@ -74,7 +74,7 @@ describe('the shares of a channel', () => {
     it.each<Fake[]>([
       ['are unspent', {}, [599_000n, 380_000n, 2]],
       ['went to us', { spend: { by: 'us' } }, [620_000n, 380_000n, 0]],
-      ['went to the peer', { spend: { by: 'peer' } }, [599_000n, 401_000n, 0]],
+      ['went to the peer', { spend: { by: 'peer' }, paymentPreimage: filled(1) }, [599_000n, 401_000n, 0]],
       ['were left long after their expiry', { state: 'resolved' }, [599_000n, 401_000n, 0]],
       ['were dust, at the cost of who offered them', { kind: 'no_output' }, [600_000n, 400_000n, 0]],
     ])('have the HTLCs that %s', (_, output, shares) => {
@@ -94,7 +94,7 @@ describe('the shares of a channel', () => {
     ['accepter', { isOpener: false }, 0n],
     ['opener of a zero-fee channel', { channelType: encodeFeatures({ zero_fee_commitments: 'required' }) }, 0n],
   ])(
-    'after a revoked commitment are the outputs that the peer did not take, for the %s',
+    'after a commitment that the node cannot rebuild are the outputs that the peer did not take, for the %s',
     (_, data, costSat: bigint) => {
       const at = (txid: number, outputIndex: number) => ({ txid: filled(txid), outputIndex });
       const outputs = [
@@ -115,6 +115,64 @@ describe('the shares of a channel', () => {
       ]);
     },
   );
+});
+
+describe.each<Fake[]>([
+  ['opener', { isOpener: true }],
+  ['accepter', { isOpener: false }],
+  ['opener of a zero-fee channel', { channelType: encodeFeatures({ zero_fee_commitments: 'required' }) }],
+])('our share after a breach, as the %s,', (_, role) => {
+  const transaction = transactionOf([500_000n, 40_000n, 458_000n, 330n].map((value) => [foreign, value])).toBuffer();
+  const at = (txid: number, outputIndex: number) => ({ txid: filled(txid), outputIndex });
+  const output = (kind: string, amountSat: bigint, index: number) => (by?: string) => ({
+    kind,
+    amountSat,
+    outpoint: at(7, index),
+    spend: by && { by },
+  });
+  const [toRemote, anchor] = [output('to_remote', 500_000n, 0)(), output('anchor', 330n, 3)];
+  const [htlc, toLocal] = [output('revoked_htlc', 40_000n, 1), output('revoked_to_local', 458_000n, 2)];
+  const second = (kind: string, by?: string) => ({
+    ...output(kind, 39_000n, 0)(by),
+    outpoint: at(8, 0),
+    parent: at(7, 1),
+  });
+  const revoked = { owner: 'remote', perCommitmentSecret: filled(1) };
+  const stale = { owner: 'local', commitmentNumber: 4, perCommitmentPoint: filled(2, 33) };
+  const ownHtlc = { ...output('htlc', 40_000n, 1)('us'), htlc: { direction: 'offered' } };
+  const punished = output('to_local', 458_000n, 2)('peer');
+
+  it.each<Fake[]>([
+    ['is everything before the penalty', revoked, [toRemote, htlc(), toLocal()], 1_000_000n],
+    ['is everything after the penalty', revoked, [toRemote, htlc('us'), toLocal('us'), anchor('peer')], 1_000_000n],
+    [
+      'has a punished HTLC transaction',
+      revoked,
+      [toRemote, htlc('peer'), second('revoked_second_stage', 'us'), toLocal('us')],
+      1_000_000n,
+    ],
+    [
+      'lacks an HTLC that the cheater swept',
+      revoked,
+      [toRemote, htlc('peer'), second('revoked_second_stage', 'peer'), toLocal('us')],
+      961_000n,
+    ],
+    ['lacks a balance that the cheater swept', revoked, [toRemote, htlc('us'), toLocal('peer')], 542_000n],
+    ['lacks an output whose HTLC is lost', revoked, [toRemote, toLocal('us')], 960_000n],
+    ['is nothing if the commitment was ours', revoked, [anchor('us')], 0n],
+    ['is nothing if a stale database has broadcast it', stale, [punished, ownHtlc, second('second_stage')], 0n],
+    ['is what we swept of our stale commitment', stale, [punished, ownHtlc, second('second_stage', 'us')], 39_000n],
+  ])('%s', (_, ending, outputs, localSat: bigint) => {
+    const data = {
+      ...role,
+      localSignatures: {},
+      localCommitmentNumber: 4,
+      ending,
+      fundingSpend: { transaction },
+      outputs,
+    };
+    expect(sharesOf({ data })).toEqual([localSat, 1_000_000n - localSat, 0]);
+  });
 });
 
 describe('a spent output', () => {
