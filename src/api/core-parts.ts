@@ -42,6 +42,7 @@ import type { Announcer } from '../lightning/gossip/announcer.ts';
 import type { GossipService } from '../lightning/gossip/gossip-service.ts';
 import type { ChannelUpdates } from '../lightning/gossip/own/channel-updates.ts';
 import type { OwnAnnouncements } from '../lightning/gossip/own/own-announcements.ts';
+import type { PeerAliases } from '../lightning/gossip/peer-aliases.ts';
 import type { LspsLink } from '../lightning/lsps/lsps-link.ts';
 import type { OfferHub } from '../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
@@ -174,6 +175,7 @@ export interface NetworkParts {
   readonly liquidityStore: LiquidityStore;
   readonly router: Router;
   readonly gossip: GossipService;
+  readonly peerAliases: PeerAliases;
   readonly updates: ChannelUpdates;
   readonly announcer: Announcer;
   readonly announcements: OwnAnnouncements;

@@ -164,6 +164,8 @@ function channelChanged(
   }
   if (channel.isEnded) {
     updates.forget(channel);
+    // Anybody can abandon any number of channels for free.
+    if (channel.lifecycle === 'closed') parts.peerAliases.channelEnded(nodeId);
     releasePeer(parts, nodeId);
   }
   for (const event of parts.channelEvents.of(channel, before, htlcs, clock.now())) events.publish(event);

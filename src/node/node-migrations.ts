@@ -12,6 +12,7 @@ import { unverifiedMigrations } from '../lightning/channels/unverified-store.ts'
 import { feedMigrations } from '../lightning/feed/schema.ts';
 import { reserveMigrations } from '../lightning/fees/reserve-store.ts';
 import { updateMigrations } from '../lightning/gossip/own/channel-updates.ts';
+import { peerAliasMigrations } from '../lightning/gossip/peer-aliases.ts';
 import { gossipMigrations } from '../lightning/gossip/schema.ts';
 import { offersMigrations } from '../lightning/offers/schema.ts';
 import { tradeMigrations } from '../lightning/payments/http-records/schema.ts';
@@ -44,6 +45,7 @@ export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   sweep: sweepMigrations,
   'seen commitments': seenCommitmentMigrations,
   peers: peerMigrations,
+  'peer aliases': peerAliasMigrations,
   gossip: gossipMigrations,
   channel_updates: updateMigrations,
   liquidity: liquidityMigrations,

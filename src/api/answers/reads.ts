@@ -5,6 +5,7 @@ import type { ChannelManager } from '../../lightning/channels/channel-manager.ts
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import type { UnverifiedChannels } from '../../lightning/channels/unverified-channels.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
+import type { PeerAliases } from '../../lightning/gossip/peer-aliases.ts';
 import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { LightningOptions } from '../../lightning/options.ts';
 import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
@@ -12,6 +13,8 @@ import type { PeerManager } from '../../lightning/peers/peer-manager.ts';
 /** The names that other nodes give themselves. */
 export interface NodeNames {
   readonly gossip: { readonly store: Pick<GossipStore, 'alias'> };
+  /** Without this, only the nodes in gossip have names. */
+  readonly peerAliases?: Pick<PeerAliases, 'get'>;
 }
 
 /** The node's channels, both live ones and those that are over. */

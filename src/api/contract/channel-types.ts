@@ -351,5 +351,9 @@ export const channelDetail = channelSummary
       description: 'Tree of the funding transaction and its descendants; present once a closing transaction exists',
     }),
     journalTail: z.array(journalEntry).meta({ description: 'Last 10 entries of the journal, oldest first' }),
+    closedMatches: z
+      .array(channelId)
+      .optional()
+      .meta({ description: 'Closed channels that the given peer or id prefix matches too, newest first' }),
   })
   .meta({ id: 'ChannelDetail' });

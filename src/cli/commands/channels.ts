@@ -16,7 +16,7 @@ import type { Call, CommandOf, MethodCommand } from '../command.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followChannel, followSplice } from '../follow.ts';
 import { CLOSES } from '../links.ts';
-import { renderClose } from '../render/channels.ts';
+import { briefChannel, renderChannel, renderClose } from '../render/channels.ts';
 import { fullNodeName } from '../render/names.ts';
 import { contributionFacts, renderBegunSplice } from '../render/splices.ts';
 import { isAll, readSplice } from '../splice-words.ts';
@@ -26,6 +26,15 @@ import { satFromText } from '../verbs.ts';
 export const amountOrAll: Pick<MethodCommand, 'read' | 'arrange'> = {
   read: { amountSat: (text, usual) => (isAll(text) ? text : usual(text)) },
   arrange: (given) => (isAll(given.amountSat) ? { ...given, amountSat: undefined, all: true } : given),
+};
+
+export const channel: CommandOf<'channel'> = {
+  text: renderChannel,
+  brief: briefChannel,
+  after({ closedMatches = [] }, { note }) {
+    if (closedMatches.length > 0)
+      note(`Closed channels match too: ${closedMatches.map((id) => id.slice(0, 16)).join(', ')}\n`);
+  },
 };
 
 export const open: CommandOf<'open'> = {

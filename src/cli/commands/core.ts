@@ -23,7 +23,7 @@ import { simulateVerb } from '../local/simulate.ts';
 import { statechartVerb } from '../local/statechart.ts';
 import { streamCloseVerb, streamOpenVerb } from '../local/stream-verbs.ts';
 import { renderBackup, renderPeerBackups } from '../render/backup.ts';
-import { briefChannel, renderChannel, renderChannels, renderJournal, renderQuiescent } from '../render/channels.ts';
+import { renderChannels, renderJournal, renderQuiescent } from '../render/channels.ts';
 import { renderCode } from '../render/codes.ts';
 import { renderFeed } from '../render/feed.ts';
 import { renderSignature, renderSigner } from '../render/messages.ts';
@@ -80,7 +80,7 @@ import {
   renderUtxos,
   renderWithdrawal,
 } from '../render/wallet.ts';
-import { amountOrAll, close, open, openmany, splice, suggest } from './channels.ts';
+import { amountOrAll, channel, close, open, openmany, splice, suggest } from './channels.ts';
 import {
   invoices,
   keysend,
@@ -182,7 +182,7 @@ export const coreCommands = [
       openmany,
       suggest,
       channels: { text: renderChannels },
-      channel: { text: renderChannel, brief: briefChannel },
+      channel,
       setpolicy,
       quiesce: { text: renderQuiescent },
       close,

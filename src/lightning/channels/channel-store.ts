@@ -2,7 +2,7 @@ import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { Msat } from '../../../protocols/units.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
 import { readRow, reportDamage, unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
@@ -91,6 +91,12 @@ export class ChannelStore implements Journals {
     return this.#database
       .all<{ channel_index: number }>(sql, which === 'ended')
       .map(({ channel_index: index }) => index);
+  }
+
+  /** Returns the peers of the channels that have ended. */
+  formerPeers(): NodeId[] {
+    const sql = 'SELECT DISTINCT peer FROM channels WHERE ended = 1';
+    return this.#database.all<{ peer: Uint8Array }>(sql).map(({ peer }) => hexOf(peer));
   }
 
   /**

@@ -20,7 +20,7 @@ import { FundingCheck } from './funding-check.ts';
 import { defaultGossipLimits, type GossipLimits } from './limits.ts';
 import { newsOf } from './news.ts';
 import type { GossipOutcome } from './outcome.ts';
-import { GossipStore } from './store.ts';
+import { GossipStore, type GossipStoreOptions } from './store.ts';
 import { typeOf, updatedChannel } from './sync-messages.ts';
 import { SyncProgress } from './sync-progress.ts';
 import { SyncResponder } from './sync-responder.ts';
@@ -32,7 +32,7 @@ import { GossipValidator, type Provenance } from './validator.ts';
 import { CheckerStoppedError } from './verify/errors.ts';
 import type { SignatureChecker } from './verify/signature-checker.ts';
 
-export interface GossipServiceOptions {
+export interface GossipServiceOptions extends Pick<GossipStoreOptions, 'onNodeForgotten'> {
   readonly self: NodeId;
   readonly chainHash: Uint8Array;
   readonly chain: Pick<Chain, 'outputAt' | 'tip'>;

@@ -30,6 +30,8 @@ export interface GossipStoreOptions {
   /** See `LightningOptions.givenGraph`. */
   readonly givenGraph?: Uint8Array | undefined;
   readonly onStorageError: (error: StorageError) => void;
+  /** Called with the node's last alias, before its announcement is deleted. */
+  readonly onNodeForgotten?: (nodeId: NodeId, alias: Uint8Array) => void;
 }
 
 /** A new image is made when this many rows have changed, and at least this share of all channels. */
@@ -209,7 +211,11 @@ export class GossipStore {
     if (!this.#forget(scid)) return;
     this.#rows.deleteChannel(scid);
     for (const nodeId of ends) {
-      if (!this.graph.hasNode(nodeId) && this.#nodes.delete(nodeId)) this.#rows.deleteNode(nodeId);
+      const node = this.#nodes.get(nodeId);
+      if (node === undefined || this.graph.hasNode(nodeId)) continue;
+      this.#options.onNodeForgotten?.(nodeId, node.alias);
+      this.#nodes.delete(nodeId);
+      this.#rows.deleteNode(nodeId);
     }
   }
 

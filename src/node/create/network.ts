@@ -29,6 +29,7 @@ import { GossipService, type GossipServiceOptions } from '../../lightning/gossip
 import { createAnnouncer } from '../../lightning/gossip/own/announcing.ts';
 import { ChannelUpdates } from '../../lightning/gossip/own/channel-updates.ts';
 import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.ts';
+import { PeerAliases } from '../../lightning/gossip/peer-aliases.ts';
 import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
 import { initFeatures, nodeFeatures, asChosen, withAttestation } from '../../lightning/peers/offered-features.ts';
@@ -103,7 +104,14 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     return channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0) ? 'htlcs' : 'channel';
   };
   const isChosen = (nodeId: NodeId): boolean => isTrusted(nodeId) || discovery?.has(nodeId) === true;
-  const gossip = createGossip(options, { self, graph, router, light, stakeOf, isChosen });
+  const peerAliases = new PeerAliases({
+    database,
+    hasLiveChannel: (nodeId) => channels.ofPeer(nodeId).length > 0,
+    formerPeers: earlier.channelStore.formerPeers(),
+    onStorageError,
+  });
+  const onNodeForgotten = (nodeId: NodeId, alias: Uint8Array): void => peerAliases.nodeForgotten(nodeId, alias);
+  const gossip = createGossip(options, { self, graph, router, light, stakeOf, isChosen, onNodeForgotten });
   const isOfNoUse = (nodeId: NodeId): boolean => gossip.isOfNoUse(nodeId);
   const { peerSources: sources } = options;
   const discovery: Discovery | undefined =
@@ -195,6 +203,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     liquidityStore: new LiquidityStore({ database, clock, onStorageError }),
     router,
     gossip,
+    peerAliases,
     updates,
     announcer,
     announcements,
@@ -236,7 +245,9 @@ function createGossip(
   {
     router,
     ...parts
-  }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light' | 'stakeOf' | 'isChosen'> & { readonly router: Router },
+  }: Pick<GossipServiceOptions, 'self' | 'graph' | 'light' | 'stakeOf' | 'isChosen' | 'onNodeForgotten'> & {
+    readonly router: Router;
+  },
 ): GossipService {
   return new GossipService({
     ...parts,

@@ -67,7 +67,7 @@ const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =
 /** Creates the component that sends, receives and forwards payments. */
 export function createPayments(options: NodeOptions, earlier: Earlier): PaymentService {
   const { nodeId, dispatcher, tokens, streams, moneyFeed, slots, orders, risk, channels, policies } = earlier;
-  const { feed, alarms, wallet, router, peers, gossip, updates, announcements, waking } = earlier;
+  const { feed, alarms, wallet, router, peers, gossip, peerAliases, updates, announcements, waking } = earlier;
   const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger } = options;
   const payments: PaymentService = new PaymentService({
     database,
@@ -113,19 +113,20 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
         alarms.raise('money_lost', notice.key, { message: lossMessage(notice, wallet.feeReserve()) });
       if (notice.type === 'lossAverted') alarms.clear('money_lost', notice.key);
       if (notice.type === 'jam') {
-        const message = jamMessage(notice, nodeName({ gossip }, notice.peer));
+        const message = jamMessage(notice, nodeName({ gossip, peerAliases }, notice.peer));
         alarms.raise('channel_jammed', notice.key, { message, channelIndex: notice.channelIndex });
       }
       if (notice.type === 'jamOver') alarms.clear('channel_jammed', notice.key);
       if (notice.type === 'invoice' && isForOthers(notice.invoice)) slots.inbound.handedOut(notice.invoice);
-      const event = paymentsEvent(notice, clock.now(), (id) => nodeName({ gossip }, id));
+      const event = paymentsEvent(notice, clock.now(), (id) => nodeName({ gossip, peerAliases }, id));
       if (event !== undefined) events.publish(event);
       if (notice.type !== 'payment' || notice.payment.finishedAtMs === undefined) return;
       const purchase = payments.purchases.get(notice.payment.paymentHash);
       if (purchase !== undefined) events.publish(purchaseEvent(purchase, clock.now()));
     },
     onMoney(change) {
-      if (change.type !== 'invoice.expired') return moneyFeed.add(() => paymentEntry({ payments, gossip }, change));
+      if (change.type !== 'invoice.expired')
+        return moneyFeed.add(() => paymentEntry({ payments, gossip, peerAliases }, change));
       const order = orders().ofInvoice(change.paymentHash);
       if (order !== undefined) moneyFeed.add(() => expiryEntry(payments, order));
     },

@@ -1,10 +1,14 @@
-/** For 100 blocks after a close, a peer's alias matches both the old channel and a new one. */
+/** After a close, a peer's alias matches both the old channel and a new one, even once gossip has forgotten the peer. */
 // @module-tag long
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
+import type { TestNode } from '../../../src/devnet/testing/testing.ts';
 import { topologyOf } from '../../../src/devnet/topology/topology.ts';
 import { makeFolder, run, stop } from '../../harness/cli/in-process.ts';
-import { meshFor } from '../../harness/mesh/test-meshes.ts';
+import { LINE, meshFor } from '../../harness/mesh/test-meshes.ts';
+
+/** A restart of a mesh's node is a crash, which would undo the latest changes to its gossip. */
+const GOSSIP_SAVED_MS = 2_000;
 
 beforeEach(makeFolder);
 afterEach(stop);
@@ -63,3 +67,49 @@ it("does not choose the open channel of a node that copies another peer's alias"
   await mesh.wait(5_000);
   await expect(alice.spliceOut({ channel: 'bob', amountSat: 50_000n })).rejects.toThrow('2 channels match bob');
 });
+
+it("finds a closed channel by its peer's alias, and does not prefer a new one in silence", async () => {
+  const mesh = await meshFor({ channels: [['alice', 'bob', 1_000_000n]] });
+  const { alice } = mesh;
+  const runnel = (line: string) =>
+    run(line.split(' '), { environment: { RUNNEL_HOST: alice.url, RUNNEL_TOKEN: alice.token } });
+  const { channelId } = await alice.close({ channel: 'bob' });
+  await mesh.wait(5_000);
+  await mesh.mine(101);
+  await mesh.wait(GOSSIP_SAVED_MS);
+  await mesh.restart('alice');
+  const { channels } = await alice.channels({ closed: true, nodeId: 'bob' });
+  expect(channels).toMatchObject([{ channelId, state: 'closed', alias: 'bob' }]);
+  expect((await alice.journalstory({ channel: 'bob' })).story?.aliases?.peer).toBe('bob');
+  expect((await runnel('audit export nobody --out unused')).stderr).toContain('runnel channels --closed');
+
+  await mesh.addChannel(['alice', 'bob', 500_000n]);
+  const listed =
+    /2 channels match bob:\n.* with bob, 500.000 sat: normal\n.* with bob, 1.000.000 sat, close in block \d+: closed\n/;
+  for (const line of ['audit export bob --out unused', 'journal bob', 'forwards --channel bob'])
+    expect(await runnel(line)).toMatchObject({ status: 2, stderr: expect.stringMatching(listed) });
+  expect(await runnel('channel bob')).toMatchObject({
+    status: 0,
+    stderr: `Closed channels match too: ${channelId.slice(0, 16)}\n`,
+  });
+  await alice.setpolicy({ channel: 'bob', feeBaseMsat: 7n });
+  expect((await alice.close({ channel: 'bob' })).channelId).not.toBe(channelId);
+});
+
+it.each([false, true])(
+  'keeps the alias of a peer that leaves gossip after the close (restart: %s)',
+  async (restarts) => {
+    const mesh = await meshFor({ channels: LINE });
+    const close = async (closer: TestNode, channel: string): Promise<void> => {
+      await closer.close({ channel });
+      await mesh.wait(5_000);
+      await mesh.mine(101);
+      await mesh.wait(GOSSIP_SAVED_MS);
+    };
+    await close(mesh.alice, 'bob');
+    if (restarts) await mesh.restart('alice');
+    await close(mesh.bob, 'carol');
+    await expect(mesh.alice.graph({ nodeId: 'bob' })).rejects.toMatchObject({ code: 'node_unknown' });
+    expect(await mesh.alice.channel({ channel: 'bob' })).toMatchObject({ state: 'closed', alias: 'bob' });
+  },
+);

@@ -127,7 +127,7 @@ describe('the part that keeps peers', () => {
     const channels = fakeChannels(theirs.map((data, index) => fakeChannel(index, { data })));
     const parts = createNetwork(
       optionsOf({ chain: {}, network: {} }),
-      fake({ nodeId, channels, feed: {}, dispatcher: {} }),
+      fake({ nodeId, channels, channelStore: { formerPeers: () => [] }, feed: {}, dispatcher: {} }),
     );
     vi.spyOn(parts.peers, 'isWanted').mockReturnValue(isWanted);
     expect([parts.isKept('peer'), parts.isNeeded('peer')]).toEqual([isKept, isNeeded]);

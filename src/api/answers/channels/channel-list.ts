@@ -6,7 +6,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { Input, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { hereOf } from '../closing/pending-api.ts';
-import { findNode } from '../refs/find-node.ts';
+import { findNodeOrPeerOf } from '../refs/find-node.ts';
 import { summaryOf } from './channel-views.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
 
@@ -15,10 +15,11 @@ type AlarmCodes = ReadonlyMap<number | undefined, ReadonlySet<string>>;
 /** Selects channels before it builds their summaries, so that one page of a hub's channels is cheap. */
 export function listChannels(node: ApiNode, input: Input<'channels'>): Output<'channels'> {
   const { state, closed, search = '', attention, limit, offset = 0 } = input;
-  const nodeId = input.nodeId === undefined ? undefined : findNode(node, input.nodeId);
   const texts = search.split(',').flatMap((text) => text.trim().toLowerCase() || []);
   const live = Array.from(node.channels.all(), (channel) => shownLive(node, channel));
-  const matching = (closed === true ? [...live, ...shownEnded(node)] : live).filter(
+  const all = closed === true ? [...live, ...shownEnded(node)] : live;
+  const nodeId = input.nodeId === undefined ? undefined : findNodeOrPeerOf(node, all, input.nodeId);
+  const matching = all.filter(
     (shown) =>
       (nodeId === undefined || hexOf(shown.snapshot.data.remoteNodeId) === nodeId) &&
       (state === undefined || lifecycleOf(shown.snapshot.value) === state) &&

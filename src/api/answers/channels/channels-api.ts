@@ -10,7 +10,7 @@ import { closeChannel } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
 import { defined } from '../payments/payment-views.ts';
-import { findChannel, findLiveChannel } from '../refs/find-channel.ts';
+import { findChannel, findCurrentChannel, findLiveChannel } from '../refs/find-channel.ts';
 import { listChannels } from './channel-list.ts';
 import { detailOf, localPolicy } from './channel-views.ts';
 import { entryView } from './part-views.ts';
@@ -31,18 +31,19 @@ export function channelsApi(node: ApiNode): Methods {
       const {
         value,
         data: { channelIndex: index },
-      } = findChannel(node, ref).snapshot;
+      } = findCurrentChannel(node, ref).shown.snapshot;
       const ended = hasBegunToEnd(value.lifecycle) ? await endings.of(node.channelStore, index) : undefined;
       // The channel is looked up again, since it may have changed during the search.
-      const shown = findChannel(node, ref);
+      const { shown, otherIds } = findCurrentChannel(node, ref);
       const length = node.channelStore.journalHead(index)?.length ?? 0;
       const tail = node.channelStore.journal(index, Math.max(0, length - JOURNAL_TAIL), JOURNAL_TAIL, true);
-      return detailOf(
+      const detail = detailOf(
         node,
         shown,
         tail.map((entry) => entryView(entry)),
         ended,
       );
+      return { ...detail, ...(otherIds.length > 0 && { closedMatches: otherIds }) };
     },
 
     async journal({ channel: ref, from, limit, decode }) {

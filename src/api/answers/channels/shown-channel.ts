@@ -1,6 +1,7 @@
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { HtlcTable, type HtlcRows } from '../../../../machines/htlc/htlc-table.ts';
 import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
@@ -40,11 +41,16 @@ function shownStored({ channelStore }: Pick<OwnChannels, 'channelStore'>, index:
   return { snapshot, htlcs: new HtlcTable(), committed, live: undefined, error: undefined };
 }
 
+export const peerOf = ({ snapshot }: ShownChannel): NodeId => hexOf(snapshot.data.remoteNodeId);
+
 /** A node's name in a sentence: its alias, or else the beginning of its id. */
 export const nodeName = (node: NodeNames, nodeId: NodeId): string => aliasOf(node, nodeId) ?? nodeId.slice(0, 12);
 
-/** The alias in a node's announcement; undefined if it is empty, which BOLT 7 allows. */
+/**
+ * The alias in a node's last announcement; undefined if it is empty, which BOLT 7 allows. A channel's peer keeps its
+ * alias after gossip has forgotten the node.
+ */
 export function aliasOf(node: NodeNames, nodeId: NodeId): string | undefined {
-  const alias = node.gossip.store.alias(nodeId);
+  const alias = node.gossip.store.alias(nodeId) ?? node.peerAliases?.get(nodeId);
   return alias && (decodeAlias(alias) || undefined);
 }

@@ -16,15 +16,21 @@ const MAX_SHOWN = 10;
 
 /**
  * Returns the only candidate, or undefined if there is none. Throws `ApiError` `<kind>_ambiguous` if there are several,
- * and lists them with enough digits to tell them apart.
+ * and lists them with enough digits to tell them apart. `listCommand` shows those that do not fit.
  */
-export function onlyCandidate<T>(kind: string, ref: string, candidates: readonly Candidate<T>[]): T | undefined {
+export function onlyCandidate<T>(
+  kind: string,
+  ref: string,
+  candidates: readonly Candidate<T>[],
+  listCommand?: string,
+): T | undefined {
   if (candidates.length <= 1) return candidates[0]?.value;
   const digits = distinctDigits(candidates.map(({ id }) => id));
   const lines = candidates
     .slice(0, MAX_SHOWN)
     .map(({ id, label }) => `  ${id.slice(0, digits)}${label === undefined ? '' : `  ${harmless(label)}`}`);
-  const more = candidates.length > MAX_SHOWN ? [`  and ${candidates.length - MAX_SHOWN} more`] : [];
+  const where = listCommand === undefined ? '' : `: see \`${listCommand}\``;
+  const more = candidates.length > MAX_SHOWN ? [`  and ${candidates.length - MAX_SHOWN} more${where}`] : [];
   const message = [`${candidates.length} ${kind}s match ${ref}:`, ...lines, ...more].join('\n');
   throw new ApiError('invalid', `${kind}_ambiguous`, message, {
     details: { candidates: candidates.slice(0, MAX_SHOWN).map(({ id }) => id) },

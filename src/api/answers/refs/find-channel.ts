@@ -4,18 +4,21 @@ import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { NodeId } from '../../../../protocols/units.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import { lifecycleText } from '../../../common/state-text.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { isBreached } from '../../../lightning/channels/settlement.ts';
 import { fundingsOf, isFundingVerified, withoutFalseTwins } from '../../../lightning/channels/twins.ts';
 import { ApiError } from '../../errors.ts';
 import { parseChannelRef, type ChannelRef } from '../../fields.ts';
-import { nodeName, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
+import { nodeName, peerOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 import { onlyCandidate } from './candidates.ts';
 import { nodesCalled } from './find-node.ts';
 
 type Parts = OwnChannels & NodeNames;
+
+const CHANNEL_ID_DIGITS = 64;
 
 interface Choice {
   /**
@@ -29,70 +32,73 @@ interface Choice {
  * Finds the one channel that a person means, which may be over. A channel's own names come first: its peer's alias or
  * id counts only where no channel has that name. Throws `ApiError` if there is no such channel, or more than one.
  */
-export function findChannel(node: Parts, ref: string, { preferOpen }: Choice = {}): ShownChannel {
-  const word = ref.trim();
-  const matches = withoutFalseTwins(matchesOf(node, word), ({ snapshot }) => snapshot.data);
-  const [open, ...otherOpen] = matches.filter(({ snapshot }) => isBeforeClose(lifecycleOf(snapshot.value)));
-  // Any node can copy an alias, so we never choose between peers.
-  if (preferOpen && open && otherOpen.length === 0 && new Set(matches.map(peerOf)).size === 1) return open;
-  const found = onlyCandidate(
-    'channel',
-    word,
-    matches.map((shown) => ({
-      id: channelIdOfShown(shown),
-      label: `${labelOf(node, shown)}: ${lifecycleText(lifecycleOf(shown.snapshot.value))}`,
-      value: shown,
-    })),
-  );
-  if (found !== undefined) return found;
-  throw new ApiError('notFound', 'channel_not_found', `no channel matches ${word}`, {
-    hint: 'see `runnel channels`',
-  });
+export const findChannel = (node: Parts, ref: string): ShownChannel => onlyChannel(node, ref, matchesOf(node, ref));
+
+/** Like `findChannel`, but prefers a live channel to those that are over, and returns their ids. */
+export function findCurrentChannel(node: Parts, ref: string): { shown: ShownChannel; otherIds: string[] } {
+  const matches = matchesOf(node, ref);
+  const shown = onlyChannel(node, ref, liveIfAny(matches));
+  return { shown, otherIds: genuine(matches).flatMap((other) => (other.live || other === shown ? [] : idOf(other))) };
 }
 
 /** Finds a channel that is not over yet. Throws as `findChannel` does, and also `channel_closed`. */
-export function findLiveChannel(node: Parts, ref: string, choice?: Choice): LiveChannel {
-  const { live, snapshot } = findChannel(node, ref, choice);
+export function findLiveChannel(node: Parts, ref: string, { preferOpen }: Choice = {}): LiveChannel {
+  const matches = genuine(liveIfAny(matchesOf(node, ref, { needsLive: true })));
+  const open = matches.filter(({ snapshot }) => isBeforeClose(lifecycleOf(snapshot.value)));
+  // Any node can copy an alias, so we never choose between peers.
+  const choosesOpen = preferOpen && open.length === 1 && hasOnePeer(matches);
+  const { live, snapshot } = onlyChannel(node, ref, choosesOpen ? open : matches);
   if (live !== undefined) return live;
   throw new ApiError('conflict', 'channel_closed', `the channel is already ${lifecycleOf(snapshot.value)}`);
 }
 
-/** Returns the best matches. The channels that are over are read from disk only if they are needed. */
-function matchesOf(node: Parts, word: string): readonly ShownChannel[] {
+function onlyChannel(node: NodeNames, ref: string, matches: readonly ShownChannel[]): ShownChannel {
+  const word = ref.trim();
+  const channels = genuine(matches);
+  const showsPeerId = !hasOnePeer(channels);
+  const candidates = channels.map((shown) => ({
+    id: idOf(shown),
+    label: `${labelOf(node, shown)}${showsPeerId ? ` (${peerOf(shown).slice(0, 16)})` : ''}, ${factsOf(shown)}`,
+    value: shown,
+  }));
+  const found = onlyCandidate('channel', word, candidates, 'runnel channels --closed');
+  if (found !== undefined) return found;
+  throw new ApiError('notFound', 'channel_not_found', `no channel matches ${word}`, {
+    hint: 'see `runnel channels --closed`, which lists both open and closed channels',
+  });
+}
+
+/**
+ * Returns the best matches: the live ones, and then the others, newest first. The channels that are over are read from
+ * disk only if they are needed.
+ */
+function matchesOf(node: Parts, ref: string, { needsLive = false } = {}): readonly ShownChannel[] {
+  const word = ref.trim();
   const named = parseChannelRef(word);
   const byName = (channels: readonly ShownChannel[]): ShownChannel[] =>
     named === undefined ? [] : channels.filter(({ snapshot }) => isNamed(snapshot.data, named));
   const live = [...node.channels.all()].map((channel) => shownLive(node, channel));
   const liveByName = byName(live);
-  if (liveByName.some(({ snapshot }) => isFundingVerified(snapshot.data))) return liveByName;
-  const ended = shownEnded(node);
-  if (liveByName.length > 0) {
-    // A peer may have taken the name of a closed channel.
-    const genuine = withoutFalseTwins([...liveByName, ...byName(ended)], ({ snapshot }) => snapshot.data);
-    return genuine.some(({ live }) => live) ? genuine.filter(({ live }) => live) : genuine;
-  }
+  const isPrefix = named?.kind === 'channelId' && named.prefix.length < CHANNEL_ID_DIGITS;
+  const prefersLive = needsLive || !isPrefix;
+  if (prefersLive && liveByName.some(({ snapshot }) => isFundingVerified(snapshot.data))) return liveByName;
+  const all = [...live, ...shownEnded(node).reverse()];
+  // A peer may have taken the name of a closed channel.
+  const allByName = genuine(byName(all));
+  if (allByName.length > 0) return prefersLive ? liveIfAny(allByName) : allByName;
   // lnd writes a short channel id as one number, whose digits could also begin a channel id.
-  const byNumber = [...live, ...ended].filter(({ snapshot }) => uniqueIdsOf(snapshot.data).map(String).includes(word));
+  const byNumber = all.filter(({ snapshot }) => uniqueIdsOf(snapshot.data).map(String).includes(word));
   const isWritten = (id: bigint): boolean =>
     String(id) === word || (named?.kind === 'shortChannelId' && formatScid(id) === named.shortChannelId);
-  // A peer chooses its alias freely, so that must not hide another channel.
-  const byPeersAlias = (channels: readonly ShownChannel[]): ShownChannel[] =>
-    channels.filter(({ snapshot: { data } }) => data.remoteAlias !== undefined && isWritten(data.remoteAlias));
-  const byTxid = (channels: readonly ShownChannel[]): ShownChannel[] =>
-    channels.filter(
-      ({ snapshot: { data } }) =>
-        named?.kind === 'channelId' && fundingsOf(data).some(({ txid }) => displayTxid(txid).startsWith(named.prefix)),
-    );
-  const others = [
-    byName(ended),
-    byNumber,
-    byPeersAlias(live),
-    byPeersAlias(ended),
-    withPeer(node, live, word),
-    withPeer(node, ended, word),
-    byTxid(live),
-    byTxid(ended),
-  ];
+  const byPeersAlias = all.filter(
+    ({ snapshot: { data } }) => data.remoteAlias !== undefined && isWritten(data.remoteAlias),
+  );
+  const peers = new Set(nodesCalled(node, new Set(all.map(peerOf)), word).map(({ id }) => id));
+  const hasTxid = ({ snapshot }: ShownChannel): boolean =>
+    named?.kind === 'channelId' &&
+    fundingsOf(snapshot.data).some(({ txid }) => displayTxid(txid).startsWith(named.prefix));
+  // A peer chooses its aliases freely, so they must not hide another channel.
+  const others = [byNumber, byPeersAlias, all.filter((shown) => peers.has(peerOf(shown)) || hasTxid(shown))];
   return others.find(({ length }) => length > 0) ?? [];
 }
 
@@ -109,12 +115,19 @@ function isNamed(data: ChannelData, ref: ChannelRef): boolean {
   }
 }
 
-const channelIdOfShown = ({ snapshot }: ShownChannel): string => hexOf(channelIdOf(snapshot.data));
-const peerOf = ({ snapshot }: ShownChannel): NodeId => hexOf(snapshot.data.remoteNodeId);
+const idOf = ({ snapshot }: ShownChannel): string => hexOf(channelIdOf(snapshot.data));
+const hasOnePeer = (channels: readonly ShownChannel[]): boolean => new Set(channels.map(peerOf)).size === 1;
+const genuine = (channels: readonly ShownChannel[]): ShownChannel[] =>
+  withoutFalseTwins(channels, ({ snapshot }) => snapshot.data);
+const liveIfAny = (channels: readonly ShownChannel[]): readonly ShownChannel[] =>
+  channels.some(({ live }) => live) ? channels.filter(({ live }) => live) : channels;
 
-function withPeer(node: NodeNames, channels: readonly ShownChannel[], word: string): ShownChannel[] {
-  const called = new Set(nodesCalled(node, new Set(channels.map(peerOf)), word).map(({ id }) => id));
-  return channels.filter((shown) => called.has(peerOf(shown)));
+/** Tells apart the channels with one peer. */
+function factsOf({ snapshot: { data, value } }: ShownChannel): string {
+  const { fundingSatoshis, fundingSpend, ending } = data;
+  const close = isBreached(data) ? 'breach' : ending === undefined ? 'close' : 'force close';
+  const spend = fundingSpend === undefined ? '' : `, ${close} in block ${fundingSpend.blockHeight}`;
+  return `${formatSat(fundingSatoshis)}${spend}: ${lifecycleText(lifecycleOf(value))}`;
 }
 
 export function labelOf(node: NodeNames, shown: ShownChannel): string {

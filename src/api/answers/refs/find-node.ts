@@ -7,7 +7,7 @@ import type { LightningOptions } from '../../../lightning/options.ts';
 import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { ChannelGraph } from '../../../lightning/routing/graph/channel-graph.ts';
 import { ApiError } from '../../errors.ts';
-import { aliasOf } from '../channels/shown-channel.ts';
+import { aliasOf, peerOf, type ShownChannel } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { onlyCandidate, type Candidate } from './candidates.ts';
 
@@ -31,10 +31,19 @@ const FIRST_DIGITS = /^0[23][0-9a-f]{2,}$/;
  * no node or more than one has this name.
  */
 export function findNode(node: KnownNodes, ref: string): NodeId {
+  // A kept alias may be years old, and must not decide where money goes.
+  return findAmong({ gossip: node.gossip }, () => knownIds(node), ref);
+}
+
+/** Finds a node as `findNode` does, and also by the names under which these channels show their peers. */
+export const findNodeOrPeerOf = (node: KnownNodes, channels: readonly ShownChannel[], ref: string): NodeId =>
+  findAmong(node, () => new Set([...knownIds(node), ...channels.map(peerOf)]), ref);
+
+function findAmong(names: NodeNames, ids: () => ReadonlySet<NodeId>, ref: string): NodeId {
   const word = ref.trim();
   const digits = word.toLowerCase();
   if (FIRST_DIGITS.test(digits) && digits.length >= NODE_ID_DIGITS) return checkedId(digits);
-  const found = onlyCandidate('node', word, nodesCalled(node, knownIds(node), word));
+  const found = onlyCandidate('node', word, nodesCalled(names, ids(), word));
   if (found !== undefined) return found;
   const name = FIRST_DIGITS.test(digits) ? `has an id that begins with ${digits}` : `is called ${word}`;
   throw new ApiError('notFound', 'node_unknown', `no known node ${name}`, {

@@ -4,9 +4,9 @@ import { ChanStatusAction, Router } from 'lightning/generated/router_pb.js';
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { isPendingOpen } from '../../../../machines/channel/lifecycle.ts';
-import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toSatFloor } from '../../../../protocols/units.ts';
+import { aliasOf } from '../../../api/answers/channels/shown-channel.ts';
 import { channelReader } from '../../../api/answers/payments/forwards-api.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { htlcLimits } from '../../../lightning/policies/htlc-limits.ts';
@@ -166,8 +166,7 @@ export const forwardingCalls: readonly Served[] = [
       const dataAt = channelReader(node);
       const aliasAt = (index: number | undefined): string => {
         const peer = query.peerAliasLookup ? dataAt(index)?.remoteNodeId : undefined;
-        const alias = peer && node.gossip.store.alias(hexOf(peer));
-        return alias === undefined ? '' : decodeAlias(alias);
+        return (peer && aliasOf(node, hexOf(peer))) ?? '';
       };
       const events = mapped(forwards, (forward) => ({
         timestamp: secondsOf(forward.finishedAtMs),

@@ -1,11 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { hexOf } from '../../../../../protocols/hex.ts';
-import { findChannel } from '../../../../../src/api/answers/refs/find-channel.ts';
+import { encodeAlias } from '../../../../../protocols/gossip/node-announcement.ts';
+import { bytesOf, displayTxid, hexOf } from '../../../../../protocols/hex.ts';
+import { findChannel, findLiveChannel } from '../../../../../src/api/answers/refs/find-channel.ts';
+import { findNode } from '../../../../../src/api/answers/refs/find-node.ts';
 import { findWaitingTransaction, findWalletTransaction } from '../../../../../src/api/answers/refs/find-transaction.ts';
 import type { HistoryEntry } from '../../../../../src/bitcoin/wallet/records.ts';
 import { contract } from '../../../../../src/features/all/contract.ts';
 import { world } from '../../../../harness/api/channels-node.ts';
 import { knownNodes } from '../../../../harness/api/known-nodes.ts';
+import { fake } from '../../../../harness/fakes.ts';
 import { idOf } from '../../../../harness/node/bench.ts';
 
 describe('a channel', () => {
@@ -29,6 +32,41 @@ describe('a channel', () => {
 
   it('is not found by any other word', () => {
     expect(() => found('bob')).toThrow(expect.objectContaining({ code: 'channel_not_found' }));
+  });
+});
+
+describe('beside a closed channel with another peer, a live channel', () => {
+  const { node, bench, channel } = world();
+  const { value, data } = bench.channelOf('alice');
+  const txid = displayTxid(data.funding!.txid);
+  const { gossip } = knownNodes({ [idOf('alice')]: 'alice' });
+  const beside = (keptAlias: string, closedId = 'ff'.repeat(32)) => {
+    const own = {
+      channelId: bytesOf(closedId),
+      remoteNodeId: bytesOf(idOf('carol')),
+      funding: undefined,
+      shortChannelId: undefined,
+    };
+    const closed = fake({ value: { ...value, lifecycle: 'closed' }, data: { ...data, ...own }, htlcs: [] });
+    const channelStore = fake({ indexes: () => [1], loadIfSound: () => closed });
+    return { ...node, gossip, channelStore, peerAliases: { get: () => encodeAlias(keptAlias) } };
+  };
+
+  it.each([
+    ['its alias', 'alice', beside('alice')],
+    ['its funding txid', txid.slice(0, 8), beside(txid.slice(0, 8))],
+    ['the first digits of its id', channel.slice(0, 4), beside('carol', channel.slice(0, 4).padEnd(64, 'f'))],
+  ])('is neither hidden nor preferred if both match %s', (_, ref, parts) => {
+    expect(findLiveChannel(parts, ref).nodeId).toBe(idOf('alice'));
+    expect(() => findChannel(parts, ref)).toThrow(
+      new RegExp(`alice \\(${idOf('alice').slice(0, 16)}\\).*normal\n.*closed`),
+    );
+  });
+
+  it('does not make its peer a payee by a kept alias', () => {
+    const parts = { ...beside('bob'), gossip: knownNodes().gossip };
+    expect(findLiveChannel(parts, 'bob').nodeId).toBe(idOf('alice'));
+    expect(() => findNode(parts, 'bob')).toThrow(expect.objectContaining({ code: 'node_unknown' }));
   });
 });
 
