@@ -189,7 +189,7 @@ describeInBrowser('the viewer of audit files', () => {
     const cases = [...altered.map((copy) => [copy, 'The file is wrong.'] as const), ...harmless];
     for (const [index, [content, verdict]] of cases.entries()) {
       await choose(/^(Choose|Other) files/, saved(`copy ${index}`, content));
-      await visitor.sees(new RegExp(`^copy ${index}\\b`));
+      await visitor.sees(new RegExp(`(^|exported )copy ${index}\\b`));
       await visitor.sees(verdict);
       if (index === 0) await visitor.seesHeading(/^The story breaks off at entry \d+$/);
       if (index === 0)
@@ -281,7 +281,10 @@ describeInBrowser('the viewer of audit files', () => {
       channel.mesh.end();
       async function show(name: string, texts: readonly string[], findings?: typeof chain): Promise<string> {
         const files = [{ name: 'alice.audit', bytes: new TextEncoder().encode(texts.join('\n')) }];
-        await visitor.page.goto(pathToFileURL(saved(name, viewerPage({ files, summary: '', chain: findings }))).href);
+        saved(name, viewerPage({ files, summary: '', chain: findings }));
+        expect(visitor.offences).toEqual([]);
+        await visitor.leave();
+        await open(name, { width: 1_280, height: 800 });
         const tone = /verdict-(\w+)/.exec((await visitor.page.locator('.ruling').getAttribute('class'))!)![1];
         await expectOnFirstScreen(visitor, ['Lifecycle']);
         const shots = process.env.RUNNEL_SCREENSHOTS;

@@ -2,7 +2,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { aliasOf, shownAt, type ShownChannel } from '../../api/answers/channels/shown-channel.ts';
 import { punisherOf } from '../../api/answers/closing/punisher.ts';
-import { findChannel } from '../../api/answers/refs/find-channel.ts';
+import { findChannel, findOnlyChannel } from '../../api/answers/refs/find-channel.ts';
 import { ApiError } from '../../api/errors.ts';
 import { feature } from '../../node/feature.ts';
 import type { Node } from '../../node/node.ts';
@@ -38,7 +38,7 @@ export const audit = feature({
           return stories.of(data.channelIndex, notesOf(node, data));
         },
         audit: async ({ channel: ref }) => {
-          const before = findChannel(node, ref);
+          const before = findOnlyChannel(node, ref);
           const onChain = await recorder.recordOf(before);
           // The channel may have learned a preimage meanwhile, which its old state would not withhold.
           const channel = shownAt(node, before.snapshot.data.channelIndex) ?? before;

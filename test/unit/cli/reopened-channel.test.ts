@@ -86,8 +86,11 @@ it("finds a closed channel by its peer's alias, and does not prefer a new one in
   await mesh.addChannel(['alice', 'bob', 500_000n]);
   const listed =
     /2 channels match bob:\n.* with bob, 500.000 sat: normal\n.* with bob, 1.000.000 sat, close in block \d+: closed\n/;
-  for (const line of ['audit export bob --out unused', 'journal bob', 'forwards --channel bob'])
-    expect(await runnel(line)).toMatchObject({ status: 2, stderr: expect.stringMatching(listed) });
+  expect(await runnel('audit export bob --out unused')).toMatchObject({
+    status: 2,
+    stderr: expect.stringMatching(listed),
+  });
+  for (const line of ['journal bob', 'forwards --channel bob']) expect((await runnel(line)).status).toBe(0);
   expect(await runnel('channel bob')).toMatchObject({
     status: 0,
     stderr: `Closed channels match too: ${channelId.slice(0, 16)}\n`,

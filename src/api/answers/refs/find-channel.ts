@@ -30,11 +30,15 @@ interface Choice {
 
 /**
  * Finds the one channel that a person means, which may be over. A channel's own names come first: its peer's alias or
- * id counts only where no channel has that name. Throws `ApiError` if there is no such channel, or more than one.
+ * id counts only where no channel has that name, and a live channel comes before those that are over. Throws `ApiError`
+ * if there is no such channel, or more than one.
  */
-export const findChannel = (node: Parts, ref: string): ShownChannel => onlyChannel(node, ref, matchesOf(node, ref));
+export const findChannel = (node: Parts, ref: string): ShownChannel => findCurrentChannel(node, ref).shown;
 
-/** Like `findChannel`, but prefers a live channel to those that are over, and returns their ids. */
+/** Like `findChannel`, but a channel that is over counts as much as a live one. */
+export const findOnlyChannel = (node: Parts, ref: string): ShownChannel => onlyChannel(node, ref, matchesOf(node, ref));
+
+/** Like `findChannel`, and also returns the ids of the matches that are over. */
 export function findCurrentChannel(node: Parts, ref: string): { shown: ShownChannel; otherIds: string[] } {
   const matches = matchesOf(node, ref);
   const shown = onlyChannel(node, ref, liveIfAny(matches));

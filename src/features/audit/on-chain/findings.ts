@@ -62,9 +62,10 @@ function problemOf(
     const cause = isReplaced ? ', which differs from the block in the file; after a reorg, ask for a new export' : '';
     return `it is not in block ${blockHeight} of the best chain${cause}`;
   }
+  if (output !== undefined)
+    return hasOutput(Transaction.fromHex(found), output)
+      ? undefined
+      : 'it does not pay the capacity to the funding keys';
   // A txid does not cover the witnesses, and they show who spent each output.
-  if (hex !== undefined && hex !== found) return `block ${blockHeight} has it with other witnesses`;
-  return output === undefined || hasOutput(Transaction.fromHex(found), output)
-    ? undefined
-    : 'it does not pay the capacity to the funding keys';
+  return hex === undefined || hex === found ? undefined : `block ${blockHeight} has it with other witnesses`;
 }

@@ -15,23 +15,31 @@ export interface FundingPlace {
   readonly height: number;
 }
 
-/** Returns the confirmed funding outputs, oldest first. */
-export function fundingPlaces(data: ChannelData): FundingPlace[] {
+type MaybeConfirmed = Omit<FundingPlace, 'height'> & { readonly height: number | undefined };
+
+/** Returns the former funding outputs and the present one, oldest first. */
+export function lockedFundings(data: ChannelData): MaybeConfirmed[] {
   const { funding, fundingSatoshis, remote, confirmation, formerFundings = [] } = data;
   if (funding === undefined || remote === undefined) return [];
-  const places = [
+  return [
     ...formerFundings.map((former) => ({
       ...former,
       height: former.shortChannelId === undefined ? undefined : scidToParts(former.shortChannelId).blockHeight,
     })),
     { funding, fundingSatoshis, remoteFundingPubkey: remote.fundingPubkey, height: confirmation?.blockHeight },
-    ...splicesOf(data).map((splice) => ({
-      ...splice,
-      fundingSatoshis: capacityAfter(data, splice),
-      height: splice.confirmation?.blockHeight,
-    })),
   ];
-  return places.flatMap(({ height, ...place }) => (height === undefined ? [] : { ...place, height }));
+}
+
+/** Returns the confirmed funding outputs, oldest first. */
+export function fundingPlaces(data: ChannelData): FundingPlace[] {
+  const pending = splicesOf(data).map((splice) => ({
+    ...splice,
+    fundingSatoshis: capacityAfter(data, splice),
+    height: splice.confirmation?.blockHeight,
+  }));
+  return [...lockedFundings(data), ...pending].flatMap(({ height, ...place }) =>
+    height === undefined ? [] : { ...place, height },
+  );
 }
 
 /** A dishonest peer may have funded another script or amount than it agreed to. */

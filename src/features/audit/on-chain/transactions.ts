@@ -1,15 +1,15 @@
 /** Lists a channel's confirmed transactions as its audit file has them. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { negotiated } from '../../../../machines/channel/context.ts';
-import type { ChannelData, Funding, FundingSpend } from '../../../../machines/channel/data.ts';
+import type { ChannelData, FundingSpend } from '../../../../machines/channel/data.ts';
 import { readTransaction } from '../../../../machines/channel/resolution/found-splices.ts';
 import { fundingOutput } from '../../../../machines/commitment/funding.ts';
-import { scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
+import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { AuditError } from '../errors.ts';
 import type { OnChainRecord } from '../header.ts';
 import { expectSignedOn, readSpend } from '../spend.ts';
+import { lockedFundings } from './places.ts';
 import type { Resolution } from './resolution.ts';
 
 export interface ChannelTransaction {
@@ -26,13 +26,6 @@ export interface ChannelTransaction {
   readonly isConfirmed?: boolean;
   /** Why the transaction is not confirmed. */
   readonly problem?: string;
-}
-
-interface FundingOutput {
-  readonly funding: Funding;
-  readonly fundingSatoshis: Sat;
-  readonly remoteFundingPubkey: Uint8Array;
-  readonly blockHeight: number | undefined;
 }
 
 /** Returns the transactions in the order in which they spend each other. Throws `AuditError` if one is invalid. */
@@ -78,8 +71,8 @@ function fundingTransactions(data: ChannelData, record: OnChainRecord | undefine
       return [transaction.getId(), transaction];
     }),
   );
-  const outputs = fundingOutputsOf(data);
-  return outputs.flatMap(({ funding, fundingSatoshis, remoteFundingPubkey, blockHeight }, place) => {
+  const outputs = lockedFundings(data);
+  return outputs.flatMap(({ funding, fundingSatoshis, remoteFundingPubkey, height: blockHeight }, place) => {
     if (blockHeight === undefined) return [];
     const txid = displayTxid(funding.txid);
     const script = hexOf(fundingOutput(data.local.fundingPubkey, remoteFundingPubkey).scriptPubkey);
@@ -100,17 +93,6 @@ function fundingTransactions(data: ChannelData, record: OnChainRecord | undefine
     const role = place === 0 ? 'funding' : 'splice';
     return { role, txid, blockHeight, output, ...(transaction && { hex: transaction.toHex() }) };
   });
-}
-
-function fundingOutputsOf(data: ChannelData): FundingOutput[] {
-  const { funding, fundingSatoshis, remote, confirmation, formerFundings = [] } = data;
-  if (funding === undefined || remote === undefined) return [];
-  const former = formerFundings.map(({ shortChannelId, ...rest }) => ({
-    ...rest,
-    blockHeight: shortChannelId === undefined ? undefined : scidToParts(shortChannelId).blockHeight,
-  }));
-  const blockHeight = confirmation?.blockHeight;
-  return [...former, { funding, fundingSatoshis, remoteFundingPubkey: remote.fundingPubkey, blockHeight }];
 }
 
 export function hasOutput({ outs }: Transaction, output: NonNullable<ChannelTransaction['output']>): boolean {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeAlias } from '../../../../../protocols/gossip/node-announcement.ts';
 import { bytesOf, displayTxid, hexOf } from '../../../../../protocols/hex.ts';
-import { findChannel, findLiveChannel } from '../../../../../src/api/answers/refs/find-channel.ts';
+import { findChannel, findLiveChannel, findOnlyChannel } from '../../../../../src/api/answers/refs/find-channel.ts';
 import { findNode } from '../../../../../src/api/answers/refs/find-node.ts';
 import { findWaitingTransaction, findWalletTransaction } from '../../../../../src/api/answers/refs/find-transaction.ts';
 import type { HistoryEntry } from '../../../../../src/bitcoin/wallet/records.ts';
@@ -58,7 +58,7 @@ describe('beside a closed channel with another peer, a live channel', () => {
     ['the first digits of its id', channel.slice(0, 4), beside('carol', channel.slice(0, 4).padEnd(64, 'f'))],
   ])('is neither hidden nor preferred if both match %s', (_, ref, parts) => {
     expect(findLiveChannel(parts, ref).nodeId).toBe(idOf('alice'));
-    expect(() => findChannel(parts, ref)).toThrow(
+    expect(() => findOnlyChannel(parts, ref)).toThrow(
       new RegExp(`alice \\(${idOf('alice').slice(0, 16)}\\).*normal\n.*closed`),
     );
   });
