@@ -9,7 +9,8 @@ import { ALL, endName, endsOf, type ChannelEnd } from './channels.ts';
 
 /**
  * The journals of all channels, as an auditor would get them: each holds by itself, as a whole and from its last
- * checkpoint, and tells of the row on disk; both ends of a channel agree on every commitment.
+ * checkpoint, and tells of the row on disk; both ends of a channel agree on every commitment, and together
+ * they prove how it ended.
  */
 export function journalFaults(mesh: Pick<Mesh, 'nodes'>, isChosen: () => boolean = () => true): string[] {
   const byChannel = new Map<string, ChannelEnd[]>();
@@ -75,10 +76,13 @@ function wholeFaults(end: ChannelEnd): string[] {
 }
 
 function pairFaults(...ends: readonly [ChannelEnd, ChannelEnd]): string[] {
-  const { agrees, files, divergence, failure } = compareAudits([
+  const { agrees, files, divergence, failure, verdict } = compareAudits([
     (options) => verifyTexts(linesOf(ends[0], 0), options),
     (options) => verifyTexts(linesOf(ends[1], 0), options),
   ]);
+  const isClosed = files.every(({ transactions }) => transactions?.some(({ role }) => role === 'close'));
+  if (agrees && isClosed && verdict?.grade === 'stated')
+    return [`${nameOf(ends[0])} and the peer's do not prove how the channel ended: ${verdict.text}`];
   if (agrees) return [];
   const broken = files.flatMap((file, index) =>
     file.failure ? [`${nameOf(ends[index as 0 | 1])}, entry ${file.failure.sequence}: ${file.failure.reason}`] : [],
