@@ -1,6 +1,8 @@
 /** Says in one sentence how a channel ended and how well that is established, and what would establish the rest. */
+import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { confirmedCommitment } from '../../../lightning/channels/settlement.ts';
 import { aliasesOf } from '../notes.ts';
 import { withAliases } from '../story/aliases.ts';
 import { endingOf, payoutsOf } from '../story/payouts.ts';
@@ -24,9 +26,15 @@ export function verdictOf(file: Case, story: AssessedStory, chain: ChainStanding
   const ending = endingOf(data);
   const [grade, text] = establishedOf(file, story, chain) ?? ['stated', accordingTo(`${story.headline}.`, false)];
   const theirs = peersClose(file)?.facts.snapshot.data;
-  const isBreach = [data, theirs].some((each) => each !== undefined && showsBreach(each));
-  // The owner of a revoked commitment can end its journal where that commitment was still valid.
-  const mayHideBreach = (ending === 'ours' || ending === 'peers') && theirs === undefined;
+  const isBreach = showsBreach(data);
+  // The owner of a revoked commitment can end its journal where that commitment was still valid. So both sides must know
+  // the commitment as their latest.
+  const isUnrevoked = [data, theirs].every((each) => each && confirmedCommitment(each) && !showsBreach(each));
+  const mayHideBreach = (ending === 'ours' || ending === 'peers') && !isUnrevoked;
+  const gaps = [
+    ...(theirs && showsBreach(theirs) && !isBreach ? ["The peer's file says that this commitment was revoked."] : []),
+    ...gapsOf(file, story, chain, ending === 'ours' && !isBreach),
+  ];
   const aliases = aliasesOf(header.notes);
   const withId = (side: keyof typeof NAMES, nodeId: Uint8Array): string =>
     `${aliases[side] ?? NAMES[side]} (${hexOf(nodeId).slice(0, ID_DIGITS)})`;
@@ -40,15 +48,11 @@ export function verdictOf(file: Case, story: AssessedStory, chain: ChainStanding
     isBreach,
     isClear: grade === 'confirmed' && !isBreach && !mayHideBreach && !isContradicted,
     isPeerProven: ownership.keys !== 'none',
-    gaps: gapsOf(file, story, chain, mayHideBreach && ending === 'ours' && !isBreach).map((each) =>
-      withAliases(each, aliases),
-    ),
+    gaps: gaps.map((each) => withAliases(each, aliases)),
   };
 }
 
-type Data = Case['facts']['snapshot']['data'];
-
-const showsBreach = (data: Data): boolean =>
+const showsBreach = (data: ChannelData): boolean =>
   ['revoked', 'ownRevoked'].includes(endingOf(data) ?? '') ||
   payoutsOf(data).some(({ reason }) => reason === 'punished');
 
@@ -73,6 +77,8 @@ function establishedOf(
   const grade = gradeOf('closingBlock') === 'confirmed' ? 'confirmed' : 'proven';
   const isPunished = gradeOf('outputs') === 'confirmed' && payoutsOf(data).some(({ reason }) => reason === 'punished');
   const penalty = isPunished ? ', and was punished' : '';
+  // An established force close must not take the place of a breach that is only stated.
+  if (showsBreach(data) && ending !== 'revoked' && !isPunished) return undefined;
   switch (ending) {
     case 'cooperative':
       return [
@@ -85,7 +91,7 @@ function establishedOf(
       return [grade, 'the peer force closed the channel.'];
     default:
       if (isPunished) return [grade, `this node cheated: it broadcast a revoked commitment${penalty}.`];
-      return showsBreach(data) ? undefined : [grade, 'this node force closed the channel.'];
+      return [grade, 'this node force closed the channel.'];
   }
 }
 
