@@ -9,6 +9,7 @@ import { auditLines, verifyTexts } from '../../src/devnet/testing/simulated/audi
 import { balanceFaults } from '../../src/devnet/testing/simulated/invariants/balances.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
+import { versionFor } from '../../src/features/audit/version.ts';
 import { apiOfNode } from '../harness/api/api-of.ts';
 import { missingMsat } from '../harness/audit/story-faults.ts';
 import { makeLight } from '../harness/chain/as-light.ts';
@@ -114,7 +115,7 @@ describe('a channel with zero-fee commitments', () => {
     expect(statuses(accepter)).toEqual(['80000000 succeeded']);
     const { channelStore, options } = opener.node;
     const lines = auditLines(channelStore.journal(0, 0, 10_000), channelStore.load(0)!.data, options.signer);
-    expect(lines[0]).toContain('"version":5');
+    expect(versionFor(channelStore.journal(0, 0, 10_000))).toBe(5);
     expect(missingMsat(verifyTexts(lines).story!)).toBe(0n);
   });
 

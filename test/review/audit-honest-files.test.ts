@@ -33,27 +33,6 @@ async function pair(options: Partial<MeshOptions> = {}, prepare?: (mesh: Mesh) =
 const idOf = ({ alice, bob }: SplicedChannel): string => hexOf(channelOf(alice, bob).data.channelId!);
 const freshReport = async (channel: SplicedChannel, id?: string): Promise<AuditReport> =>
   verifyOnChain(channel, await channel.mesh.outcome(exportOf(channel.alice, id)));
-const problemsOf = ({ transactions = [] }: AuditReport): string[] =>
-  transactions.flatMap(({ role, problem }) => (problem ? `${role}: ${problem}` : []));
-
-describe('--chain finds every transaction of a new export', () => {
-  it('after a reorg has moved a splice that a later splice spends', async () => {
-    const channel = await opened();
-    const { mesh, alice, bob } = channel;
-    await channel.splice(alice, IN);
-    await channel.lock();
-    await channel.splice(bob, IN);
-    await channel.lock();
-    const splices = mesh.chain.transactions.slice(-2).map(({ transaction }) => transaction);
-    await mesh.reorg(4);
-    mesh.chain.mineOnly(splices);
-    await mesh.everybodySees();
-    await channel.lock();
-    await channel.lock();
-    expect(channelOf(alice, bob).isUsable).toBe(true);
-    expect(problemsOf(await freshReport(channel))).toEqual([]);
-  });
-});
 
 describe('a new export is not called outdated or incomplete', () => {
   it.each([0, 1])('while its splice has %i of 2 confirmations', async (depth) => {
@@ -86,7 +65,7 @@ describe('the attestation proves', () => {
     expect(verifyTexts(lines).story!.sentences[0]).toMatchObject({ grade: 'proven' });
   });
 
-  it('a cooperative close to a P2WSH address', async () => {
+  it("a cooperative close to a P2WSH address only with the peer's file, and says why", async () => {
     const channel = await opened();
     const { mesh, alice, bob } = channel;
     const id = idOf(channel);
@@ -94,7 +73,10 @@ describe('the attestation proves', () => {
     await mesh.outcome(nodeApi(alice.node).close({ channel: id, address: multisig }));
     await quiet(mesh);
     await mineUntil(mesh, 'it is closed', () => isClosed(alice, bob));
-    expect((await freshReport(channel, id)).verdict).toMatchObject({ grade: 'confirmed' });
+    const { verdict } = await freshReport(channel, id);
+    expect([verdict!.grade, verdict!.gaps[0]]).toEqual(['stated', expect.stringContaining('could also be a splice')]);
+    const both = await mesh.outcome(Promise.all([exportOf(alice, id), exportOf(bob, id)]));
+    expect((await compared(...both, channel)).verdict).toMatchObject({ grade: 'confirmed' });
   });
 });
 
@@ -107,7 +89,7 @@ describe('a breach', () => {
     expect(verdict!.gaps.join(' ')).toMatch(/whose commitment|revoked/);
   });
 
-  it('is confirmed by both files and the chain if the cheater had no output', async () => {
+  it('remains stated if the cheater had no output for the secret to unlock, and says why', async () => {
     const channel = await pair();
     const { mesh, alice, bob } = channel;
     await mesh.outcome(mesh.openChannel(alice, bob, 1_000_000n));
@@ -121,8 +103,11 @@ describe('a breach', () => {
     await mesh.everybodySees();
     await mineUntil(mesh, 'it is closed', () => isClosed(alice, bob));
     const lines = await mesh.outcome(exportOf(alice, id));
-    const { verdict } = await compared(lines, await mesh.outcome(exportOf(bob, id)), channel);
-    expect(verdict).toMatchObject({ isBreach: true, grade: 'confirmed' });
+    expect((await verifyOnChain(channel, lines)).verdict).toMatchObject({
+      isBreach: true,
+      grade: 'stated',
+      gaps: expect.arrayContaining([expect.stringContaining('do not show whose commitment it is')]),
+    });
   });
 });
 

@@ -354,6 +354,6 @@ export const channelDetail = channelSummary
     closedMatches: z
       .array(channelId)
       .optional()
-      .meta({ description: 'Closed channels that the given peer or id prefix matches too, newest first' }),
+      .meta({ description: 'Closed channels that the given peer matches too, newest first' }),
   })
   .meta({ id: 'ChannelDetail' });

@@ -31,12 +31,24 @@ export function judgeVerified(files: readonly VerifiedFile[], chain?: ChainFindi
     for (const [otherPlace, other] of files.entries()) {
       if (otherPlace <= place || channelId === undefined || other.report.channel?.channelId !== channelId) continue;
       const report = compareVerified([one, other], chain);
-      if (report.verdict !== undefined && (files.length === 2 || report.agrees))
-        [reports[place], reports[otherPlace]] = report.files;
+      for (const [side, at] of [place, otherPlace].entries()) {
+        const graded = report.files[side];
+        if (
+          report.verdict !== undefined &&
+          graded !== undefined &&
+          numEstablished(graded) >= numEstablished(reports[at])
+        )
+          reports[at] = graded;
+      }
       // Among many files, several exports of one end and exports of different times are no mistake.
       if (files.length === 2 || report.agrees || isContradiction(report))
         comparisons.push({ places: [place, otherPlace], report });
     }
   }
   return { reports, comparisons };
+}
+
+/** Of several files from the other end, the one that establishes the most counts. */
+function numEstablished(report: AuditReport | undefined): number {
+  return report?.story?.sentences.filter(({ grade }) => grade !== 'stated').length ?? 0;
 }

@@ -1,4 +1,5 @@
 import type { CompareReport } from './compare.ts';
+import { best } from './grading/best.ts';
 import type { Grade, Verdict } from './grading/types.ts';
 import type { Judgement } from './judge-files.ts';
 import type { AuditReport } from './report.ts';
@@ -59,16 +60,24 @@ export interface Ruling {
   readonly report: AuditReport;
 }
 
-/** Returns one verdict for each pair of files from the two ends of a channel, and one for each other sound file. */
+/** An older export cannot know of a later close, and a cheater's export does not show its breach. */
+function rankOf({ verdict: { grade, isBreach, gaps }, report }: Ruling): number[] {
+  const isClosed = report.transactions?.some(({ role }) => role === 'close') === true;
+  const isEstablished = grade !== 'stated';
+  return [isBreach && isEstablished, isClosed, grade === 'confirmed', isEstablished, -gaps.length].map(Number);
+}
+
+/** Returns one verdict for each channel: the one that says the most. */
 export function rulingsOf({ reports, comparisons }: Judgement): Ruling[] {
-  const joint = comparisons.filter(({ report }) => report.verdict !== undefined);
-  const paired = new Set(joint.flatMap(({ places }) => places));
-  return [
-    ...joint.flatMap(({ report: { verdict, files, narrator = 0 } }) =>
-      verdict ? { verdict, report: files[narrator] ?? files[0] } : [],
-    ),
-    ...reports.flatMap((report, place) =>
-      report.verdict && !paired.has(place) ? { verdict: report.verdict, report } : [],
-    ),
-  ];
+  const joint = comparisons.flatMap(({ report: { verdict, files, narrator = 0 } }) =>
+    verdict ? { verdict, report: files[narrator] ?? files[0] } : [],
+  );
+  const single = reports.flatMap((report) => (report.verdict ? { verdict: report.verdict, report } : []));
+  // A forged file may give the channel's id to other nodes.
+  const channelOf = ({ report: { channel } }: Ruling): string =>
+    `${channel?.channelId} ${[channel?.nodeId, channel?.peerId].toSorted()}`;
+  const isPair = reports.length === 2 && joint.length === 1;
+  return [...Map.groupBy(isPair ? joint : [...joint, ...single], channelOf).values()].flatMap(
+    (all) => best(all, rankOf) ?? [],
+  );
 }

@@ -36,7 +36,8 @@ interface Choice {
 export const findChannel = (node: Parts, ref: string): ShownChannel => findCurrentChannel(node, ref).shown;
 
 /** Like `findChannel`, but a channel that is over counts as much as a live one. */
-export const findOnlyChannel = (node: Parts, ref: string): ShownChannel => onlyChannel(node, ref, matchesOf(node, ref));
+export const findOnlyChannel = (node: Parts, ref: string): ShownChannel =>
+  onlyChannel(node, ref, matchesOf(node, ref, { prefersLive: false }));
 
 /** Like `findChannel`, and also returns the ids of the matches that are over. */
 export function findCurrentChannel(node: Parts, ref: string): { shown: ShownChannel; otherIds: string[] } {
@@ -47,7 +48,7 @@ export function findCurrentChannel(node: Parts, ref: string): { shown: ShownChan
 
 /** Finds a channel that is not over yet. Throws as `findChannel` does, and also `channel_closed`. */
 export function findLiveChannel(node: Parts, ref: string, { preferOpen }: Choice = {}): LiveChannel {
-  const matches = genuine(liveIfAny(matchesOf(node, ref, { needsLive: true })));
+  const matches = genuine(liveIfAny(matchesOf(node, ref)));
   const open = matches.filter(({ snapshot }) => isBeforeClose(lifecycleOf(snapshot.value)));
   // Any node can copy an alias, so we never choose between peers.
   const choosesOpen = preferOpen && open.length === 1 && hasOnePeer(matches);
@@ -76,7 +77,7 @@ function onlyChannel(node: NodeNames, ref: string, matches: readonly ShownChanne
  * Returns the best matches: the live ones, and then the others, newest first. The channels that are over are read from
  * disk only if they are needed.
  */
-function matchesOf(node: Parts, ref: string, { needsLive = false } = {}): readonly ShownChannel[] {
+function matchesOf(node: Parts, ref: string, { prefersLive = true } = {}): readonly ShownChannel[] {
   const word = ref.trim();
   const named = parseChannelRef(word);
   const byName = (channels: readonly ShownChannel[]): ShownChannel[] =>
@@ -84,12 +85,12 @@ function matchesOf(node: Parts, ref: string, { needsLive = false } = {}): readon
   const live = [...node.channels.all()].map((channel) => shownLive(node, channel));
   const liveByName = byName(live);
   const isPrefix = named?.kind === 'channelId' && named.prefix.length < CHANNEL_ID_DIGITS;
-  const prefersLive = needsLive || !isPrefix;
-  if (prefersLive && liveByName.some(({ snapshot }) => isFundingVerified(snapshot.data))) return liveByName;
+  const choosesLive = prefersLive || !isPrefix;
+  if (choosesLive && liveByName.some(({ snapshot }) => isFundingVerified(snapshot.data))) return liveByName;
   const all = [...live, ...shownEnded(node).reverse()];
   // A peer may have taken the name of a closed channel.
   const allByName = genuine(byName(all));
-  if (allByName.length > 0) return prefersLive ? liveIfAny(allByName) : allByName;
+  if (allByName.length > 0) return choosesLive ? liveIfAny(allByName) : allByName;
   // lnd writes a short channel id as one number, whose digits could also begin a channel id.
   const byNumber = all.filter(({ snapshot }) => uniqueIdsOf(snapshot.data).map(String).includes(word));
   const isWritten = (id: bigint): boolean =>

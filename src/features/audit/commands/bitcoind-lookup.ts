@@ -35,6 +35,16 @@ export function bitcoindLookup(url: string, cookieFile: string | undefined, envi
       await ask(rpc, answers.networkInfo, 'getnetworkinfo'),
       progress,
     );
+    // An idle regtest chain counts as syncing too.
+    if (progress.initialblockdownload && progress.chain !== 'regtest') {
+      const message = `bitcoind is still syncing, at block ${progress.blocks} of ${progress.headers}`;
+      throw new NotDoneError(
+        exitStatus.unreachable,
+        'audit_backend_syncing',
+        message,
+        'try again once it has caught up',
+      );
+    }
     return { network: progress.chain, tipHeight: progress.blocks };
   }
   return {
@@ -79,7 +89,7 @@ export function defaultCookieFile(url: string, environment: Environment): string
 
 /** No failure gets the status 1, which these commands keep for a file that is wrong. */
 function explain(error: unknown): never {
-  if (!(error instanceof RunnelError)) throw error;
+  if (!(error instanceof RunnelError) || error instanceof NotDoneError) throw error;
   const isRefused = error instanceof ChainLoginError || error instanceof ChainForbiddenError;
   // The client's advice names the daemon's settings.
   const message = error.message

@@ -81,15 +81,14 @@ export function assessFaulty(facts: ChannelFacts, notes: NodeNotes | undefined, 
   return { ...draft, sentences: draft.sentences.map((each) => ({ ...each, ...grading, isShared: false })) };
 }
 
-const uncapitalized = (text: string): string => `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
+export const uncapitalized = (text: string): string => `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 
-export const accordingTo = (text: string, isShared: boolean): string =>
-  `According to ${isShared ? 'both files' : "this node's file"}, ${uncapitalized(text)}`;
+export const sourceOf = (isShared: boolean): string => `According to ${isShared ? 'both files' : "this node's file"}, `;
 
 /** Returns the sentence as it is shown, but without aliases. A sentence that is only stated says so itself. */
 export function gradedSentence({ claim, isShared, ...sentence }: Assessed): GradedSentence {
   const isQuoted = sentence.grade === 'stated' && claim !== 'fault';
-  return isQuoted ? { ...sentence, text: accordingTo(sentence.text, isShared) } : sentence;
+  return isQuoted ? { ...sentence, text: `${sourceOf(isShared)}${uncapitalized(sentence.text)}` } : sentence;
 }
 
 export function named(sentence: GradedSentence, aliases: GradedStory['aliases']): GradedSentence {

@@ -1,5 +1,6 @@
 /** Tells what both ends' files of a channel confirm, and what only one of them says. */
 import { aliasesOf } from '../notes.ts';
+import { best } from './best.ts';
 import type { Graded } from './grade.ts';
 import { gradedSentence, gradedStory, named, type Assessed } from './graded-story.ts';
 import { closingOf } from './proofs.ts';
@@ -33,14 +34,9 @@ function rankOf({ verdict, file, assessed }: Graded): number[] {
 
 /** A file with a fault is undefined in `pair`. */
 export function jointStory(pair: readonly (Graded | undefined)[]): JointStory | undefined {
-  const [lead, other] = pair
-    .filter((each) => each !== undefined)
-    .toSorted(
-      (a, b) =>
-        rankOf(b)
-          .map((rank, at) => rank - (rankOf(a)[at] ?? 0))
-          .find(Boolean) ?? 0,
-    );
+  const sound = pair.filter((each) => each !== undefined);
+  const lead = best(sound, rankOf);
+  const other = sound.find((each) => each !== lead);
   if (lead === undefined) return undefined;
   const aliases = aliasesOf(lead.file.header.notes);
   const isJoint = ({ grade, isShared }: Assessed): boolean => grade !== 'stated' || isShared;

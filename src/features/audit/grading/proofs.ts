@@ -14,7 +14,7 @@ import { toMsat } from '../../../../protocols/units.ts';
 import type { Committed } from '../committed.ts';
 import type { ChannelTransaction } from '../on-chain/transactions.ts';
 import { readSpend } from '../spend.ts';
-import { addedMsat, pushedMsat } from '../story/life-words.ts';
+import { addedMsat, pushedMsat } from '../story/history-words.ts';
 import { endingOf, payoutsOf, type Payout } from '../story/payouts.ts';
 import type { Claim } from '../story/types.ts';
 import type { Ownership } from './ownership.ts';
@@ -83,7 +83,7 @@ const opening: Proof = (file, isShared) => {
   if (file.header.attestation === undefined || ownership.keys !== 'all')
     return stated('The peer has not attested who opened the channel.', funding);
   const data = dataOf(file);
-  if (data.dualFunding === undefined && pushedMsat(facts) === 0n)
+  if (pushedMsat(facts) + addedMsat(data) === 0n)
     return proven('The peer has attested who opened the channel, and its capacity.', [
       ...ownership.evidence,
       ...funding,
@@ -185,12 +185,17 @@ const closingTransaction: Proof = (file) => {
   if (ending === 'cooperative') {
     if (ownership.keys === 'none')
       return stated('Nothing that the peer has signed says that the funding key is its own.', own);
-    return isCooperative(data) || (peersClose(file) && endingOf(dataOf(peersClose(file) ?? file)) === 'cooperative')
+    const theirs = peersClose(file);
+    return isCooperative(data) || (theirs !== undefined && endingOf(dataOf(theirs)) === 'cooperative')
       ? proven('Both funding keys have signed it, and it is neither a commitment nor a splice.', evidence)
-      : stated('The transaction could also be a commitment or a splice.', own);
+      : stated('From its shape alone, the closing transaction could also be a splice or a commitment.', own);
   }
   if (ownership.keys !== 'all') return stated(NO_OWNERS, own);
-  if (!isOwnerShown(file)) return stated('The scripts of its outputs do not show this.', own);
+  if (!isOwnerShown(file))
+    return stated(
+      'The outputs of the closing transaction do not show whose commitment it is, or that it was revoked.',
+      own,
+    );
   if (ending !== 'ours') {
     const revoked =
       ending === 'revoked' ? ' Only the peer knew the secret that unlocks them, until it revoked the commitment.' : '';
@@ -214,7 +219,7 @@ const closingBlock: Proof = (file) => {
 };
 
 /** Returns why the chain does not establish these payouts of a commitment, or undefined if it does. */
-function doubtOf(file: Case, payouts: readonly Payout[]): string | undefined {
+function whyUnconfirmed(file: Case, payouts: readonly Payout[]): string | undefined {
   if (!isOwnerShown(file))
     return file.ownership.keys === 'all' ? 'The scripts do not show whose each output is.' : NO_OWNERS;
   if (payouts.some(({ reason }) => reason === 'dust'))
@@ -247,14 +252,14 @@ function isPaidOut(file: SoundFile, payouts: readonly Payout[]): boolean {
   );
 }
 
-function byPayouts(file: Case, doubt: string | undefined): Grading {
+function byPayouts(file: Case, reason: string | undefined): Grading {
   const evidence = shown(inRole(file, 'close', 'claim'));
-  return doubt === undefined
+  return reason === undefined
     ? confirmed('These transactions are in the best chain, and their witnesses show which side spent each output.', [
         ...evidence,
         ...file.ownership.evidence,
       ])
-    : stated(doubt, evidence);
+    : stated(reason, evidence);
 }
 
 const outputs: Proof = (file) => {
@@ -262,14 +267,17 @@ const outputs: Proof = (file) => {
     ({ htlc, reason }) => htlc !== undefined || ['punished', 'punishable', 'escaped'].includes(reason),
   );
   const isLost = told.some(({ reason }) => reason === 'lost');
-  return byPayouts(file, isLost ? 'No signature shows that this node had fulfilled the HTLC.' : doubtOf(file, told));
+  return byPayouts(
+    file,
+    isLost ? 'No signature shows that this node had fulfilled the HTLC.' : whyUnconfirmed(file, told),
+  );
 };
 
 const shares: Proof = (file, isShared) => {
   const data = dataOf(file);
   const ending = endingOf(data);
   if (ending === undefined) return stated('A file cannot show that no later update exists.');
-  if (ending !== 'cooperative') return byPayouts(file, doubtOf(file, payoutsOf(data)));
+  if (ending !== 'cooperative') return byPayouts(file, whyUnconfirmed(file, payoutsOf(data)));
   const closing = inRole(file, 'close');
   if (!isShared || !peersClose(file))
     return stated("The peer's signature does not say which side owns each output.", shown(closing));

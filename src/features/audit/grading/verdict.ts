@@ -8,7 +8,7 @@ import { withAliases } from '../story/aliases.ts';
 import { endingOf, payoutsOf } from '../story/payouts.ts';
 import type { Claim } from '../story/types.ts';
 import { listed, NAMES, sentence } from '../story/words.ts';
-import { accordingTo, type AssessedStory } from './graded-story.ts';
+import { sourceOf, uncapitalized, type AssessedStory } from './graded-story.ts';
 import { peersClose, type Case } from './proofs.ts';
 import type { Grade, Verdict } from './types.ts';
 
@@ -24,7 +24,7 @@ export function verdictOf(file: Case, story: AssessedStory, chain: ChainStanding
   const { header, facts, ownership } = file;
   const { data } = facts.snapshot;
   const ending = endingOf(data);
-  const [grade, text] = establishedOf(file, story, chain) ?? ['stated', accordingTo(`${story.headline}.`, false)];
+  const [grade, claim] = establishedOf(file, story, chain) ?? ['stated', `${uncapitalized(story.headline)}.`];
   const theirs = peersClose(file)?.facts.snapshot.data;
   const isBreach = showsBreach(data);
   // The owner of a revoked commitment can end its journal where that commitment was still valid. So both sides must know
@@ -33,14 +33,13 @@ export function verdictOf(file: Case, story: AssessedStory, chain: ChainStanding
   const mayHideBreach = (ending === 'ours' || ending === 'peers') && !isUnrevoked;
   const gaps = [
     ...(theirs && showsBreach(theirs) && !isBreach ? ["The peer's file says that this commitment was revoked."] : []),
-    ...gapsOf(file, story, chain, ending === 'ours' && !isBreach),
+    ...gapsOf(file, story, chain),
   ];
   const aliases = aliasesOf(header.notes);
   const withId = (side: keyof typeof NAMES, nodeId: Uint8Array): string =>
     `${aliases[side] ?? NAMES[side]} (${hexOf(nodeId).slice(0, ID_DIGITS)})`;
   const names = { node: withId('node', header.localNodeId), peer: withId('peer', header.remoteNodeId) };
-  // The source of a statement needs no id, and a sentence that names both nodes twice is hard to read.
-  const [source = '', claim = ''] = grade === 'stated' ? text.split(/(?<=file, )/) : ['', text];
+  const source = grade === 'stated' ? sourceOf(false) : '';
   const isContradicted = file.transactions.some(({ isConfirmed }) => isConfirmed === false);
   return {
     text: `${withAliases(source, aliases)}${withAliases(claim, names)}`.replace(/^(?=this node|the peer)t/, 'T'),
@@ -95,9 +94,10 @@ function establishedOf(
   }
 }
 
-function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefined, mayHaveCheated: boolean): string[] {
+function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefined): string[] {
   const { ownership, peer, transactions } = file;
-  const ending = endingOf(file.facts.snapshot.data);
+  const { value, data } = file.facts.snapshot;
+  const ending = endingOf(data);
   const isStated = (claim: Claim): boolean =>
     story.sentences.some((each) => each.claim === claim && each.grade === 'stated');
   const byPeersFile = listed([
@@ -106,24 +106,28 @@ function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefin
       ending !== undefined &&
       ending !== 'cooperative' &&
       'whose commitment closed the channel',
-    (mayHaveCheated || (ownership.keys !== 'all' && ending === 'revoked')) && 'whether that commitment was revoked',
+    (ending === 'ours' || ending === 'ownRevoked' || (ownership.keys !== 'all' && ending === 'revoked')) &&
+      'whether that commitment was revoked',
     ending === 'peers' && isStated('shares') && 'what the peer got',
     ending === 'cooperative' && 'who owns each output of the close',
     isStated('payments') && 'the payments',
   ]);
-  const isUnresolved = payoutsOf(file.facts.snapshot.data).some(
-    ({ party, swept }) => party === 'undecided' || (swept && !swept.spend),
-  );
+  const isUnresolved = payoutsOf(data).some(({ party, swept }) => party === 'undecided' || (swept && !swept.spend));
+  const expectsSpend = lifecycleOf(value) !== 'normal' || data.splices !== undefined;
+  const closing = story.sentences.find(({ claim }) => claim === 'closingTransaction');
   const onlyRunnel = ownership.keys === 'all' ? '' : ' Only a Runnel node can export one.';
   return [
     chain?.isUnspent === false &&
-      'The funding output is spent, but the file has no closing transaction: it is outdated or incomplete.',
+      (expectsSpend
+        ? 'The funding output is spent, perhaps by the close or the splice that is pending in the file.'
+        : 'The funding output is spent in a block or in the mempool, so the file is outdated or incomplete.'),
+    ownership.keys === 'all' && ending !== 'ours' && closing?.grade === 'stated' && closing.reason,
     peer === undefined &&
       byPeersFile !== '' &&
       `${sentence(`adding the peer's file would establish ${byPeersFile}`)}${onlyRunnel}`,
     isUnresolved && 'The file ends before all outputs of the close are spent. A later export would show the rest.',
     chain === undefined &&
       transactions.length > 0 &&
-      `The chain was not checked: \`runnel audit verify --chain\` would confirm ${ending === undefined ? 'the funding output' : 'the close'}.`,
+      `The chain was not checked: the command line's option --chain would confirm ${ending === undefined ? 'the funding output' : 'the close'}.`,
   ].filter((gap) => gap !== false);
 }

@@ -4,7 +4,7 @@ import type { AuditReport } from '../report.ts';
 import type { ChainLookup } from './lookup.ts';
 import { hasOutput, type ChannelTransaction } from './transactions.ts';
 
-/** What the chain says, as plain data. A page can hold it, and it applies to any file of the network. */
+/** What the chain says about the transactions of some files, as plain data that a page can hold. */
 export interface ChainFindings {
   readonly network: string;
   readonly tipHeight: number;

@@ -18,7 +18,7 @@ export interface FundingPlace {
 type MaybeConfirmed = Omit<FundingPlace, 'height'> & { readonly height: number | undefined };
 
 /** Returns the former funding outputs and the present one, oldest first. */
-export function lockedFundings(data: ChannelData): MaybeConfirmed[] {
+export function lockedFundingOutputs(data: ChannelData): MaybeConfirmed[] {
   const { funding, fundingSatoshis, remote, confirmation, formerFundings = [] } = data;
   if (funding === undefined || remote === undefined) return [];
   return [
@@ -37,7 +37,7 @@ export function fundingPlaces(data: ChannelData): FundingPlace[] {
     fundingSatoshis: capacityAfter(data, splice),
     height: splice.confirmation?.blockHeight,
   }));
-  return [...lockedFundings(data), ...pending].flatMap(({ height, ...place }) =>
+  return [...lockedFundingOutputs(data), ...pending].flatMap(({ height, ...place }) =>
     height === undefined ? [] : { ...place, height },
   );
 }

@@ -13,7 +13,7 @@ import { fundingPlaces, funds, trackedHeights, type FundingPlace } from './place
 /** An export waits this long for the chain backend, and then holds what has arrived. */
 export const EXPORT_WAIT_MS = 5_000;
 /** With `MAX_FUNDING_BYTES`, these two keep the record below 350,000 of the header's 1,000,000 characters. */
-export const MAX_FUNDINGS = 50;
+export const MAX_FUNDING_TRANSACTIONS = 50;
 export const MAX_TRACKED_BLOCKS = 1_000;
 
 export interface RecorderParts {
@@ -44,7 +44,7 @@ export class OnChainRecorder {
     const opening = (data.formerFundings?.[0] ?? data).funding;
     const places = fundingPlaces(data)
       .filter(({ funding }) => !mayEndEarly || funding === opening)
-      .slice(-MAX_FUNDINGS)
+      .slice(-MAX_FUNDING_TRANSACTIONS)
       .toReversed();
     const findings: Findings = { hashes: new Map(), transactions: new Map(), isOver: false };
     const searches = [this.#findHashes(data, findings), this.#findTransactions(places, findings)];

@@ -28,6 +28,7 @@ import { sumOf, type DisplayTxid } from '../../../../protocols/units.ts';
 import { takingOf, type Taking } from '../../../lightning/channels/settlement.ts';
 import { AuditError } from '../errors.ts';
 import { readSpend } from '../spend.ts';
+import { keyOf } from '../story/payouts.ts';
 import { pathOf, type SpendingInput, type SpendPath } from './witness.ts';
 
 export interface Resolution {
@@ -49,8 +50,6 @@ const TAKINGS: Readonly<Record<SpendPath, Taking | undefined>> = {
   preimage: 'claimed',
   timeout: 'timedOut',
 };
-
-const keyOf = ({ txid, outputIndex }: Outpoint): string => `${displayTxid(txid)}:${outputIndex}`;
 
 /** `journaled` has the transactions of the journal's blocks, oldest first. Throws `AuditError` if a spend is invalid. */
 export function resolutionOf(data: ChannelData, journaled: readonly Uint8Array[]): Resolution {

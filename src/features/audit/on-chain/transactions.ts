@@ -9,7 +9,7 @@ import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { AuditError } from '../errors.ts';
 import type { OnChainRecord } from '../header.ts';
 import { expectSignedOn, readSpend } from '../spend.ts';
-import { lockedFundings } from './places.ts';
+import { lockedFundingOutputs } from './places.ts';
 import type { Resolution } from './resolution.ts';
 
 export interface ChannelTransaction {
@@ -71,7 +71,7 @@ function fundingTransactions(data: ChannelData, record: OnChainRecord | undefine
       return [transaction.getId(), transaction];
     }),
   );
-  const outputs = lockedFundings(data);
+  const outputs = lockedFundingOutputs(data);
   return outputs.flatMap(({ funding, fundingSatoshis, remoteFundingPubkey, height: blockHeight }, place) => {
     if (blockHeight === undefined) return [];
     const txid = displayTxid(funding.txid);

@@ -78,7 +78,7 @@ export interface Payout {
 
 type Holder = Omit<Payout, 'amountMsat'>;
 
-const keyOf = ({ txid, outputIndex }: Outpoint): string => `${displayTxid(txid)}:${outputIndex}`;
+export const keyOf = ({ txid, outputIndex }: Outpoint): string => `${displayTxid(txid)}:${outputIndex}`;
 
 /** Returns payouts that add up to the capacity, or none if no closing transaction is confirmed. */
 export function payoutsOf(channel: ChannelData, notes?: NodeNotes): Payout[] {

@@ -4,7 +4,7 @@ import { aliasesOf, type NodeNotes } from '../notes.ts';
 import { storyWithAliases } from './aliases.ts';
 import { outputsSentence, sharesText, standingOf } from './end-words.ts';
 import { balancesOf, firstCapacityOf, flowSplicesOf, hasLostState, sharesOf, wasUsed } from './flow.ts';
-import { addedMsat, completedDirections, openingOf, paymentsText, splicesOf } from './life-words.ts';
+import { addedMsat, completedDirections, openingOf, paymentsText, splicesOf } from './history-words.ts';
 import { END_NAMES, endingOf, payoutsOf, sweepFeesOf, type Ending, type SweepFees } from './payouts.ts';
 import type { ChannelFacts } from './record.ts';
 import type { ChannelStory, DraftSentence, DraftStory, PlotMark, Sentence, Statement, Topic } from './types.ts';

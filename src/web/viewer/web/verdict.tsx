@@ -85,13 +85,7 @@ function RulingView({ ruling: { verdict, report }, checks }: { readonly ruling: 
       <h2 class="wrap" aria-live="polite">
         <span class="how">{GRADE_TITLES[verdict.grade]}:</span> {verdict.text}
       </h2>
-      <p class="wrap">
-        {notes
-          .filter(Boolean)
-          .join(' ')
-          .split('`')
-          .map((piece, at) => (at % 2 === 0 ? piece : <code key={at}>{piece}</code>))}
-      </p>
+      <p class="wrap">{notes.filter(Boolean).join(' ')}</p>
       <dl>
         <dt>{node ?? 'This node'}, the exporter</dt>
         <dd class="mono">{channel?.nodeId}</dd>

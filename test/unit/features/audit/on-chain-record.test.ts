@@ -13,7 +13,7 @@ import type { OnChainRecord } from '../../../../src/features/audit/header.ts';
 import { LIGHT_DOWNLOADS, MAX_FUNDING_BYTES } from '../../../../src/features/audit/on-chain/funding-cache.ts';
 import {
   EXPORT_WAIT_MS,
-  MAX_FUNDINGS,
+  MAX_FUNDING_TRANSACTIONS,
   MAX_TRACKED_BLOCKS,
   OnChainRecorder,
 } from '../../../../src/features/audit/on-chain/recorder.ts';
@@ -143,13 +143,13 @@ it('skips a transaction that is too large, and prefers the newest ones', async (
 });
 
 it('stays small with 10,000 splices and sweeps in 1,932 blocks', async () => {
-  const witnessBytes = MAX_FUNDING_BYTES / MAX_FUNDINGS - 101;
+  const witnessBytes = MAX_FUNDING_BYTES / MAX_FUNDING_TRANSACTIONS - 101;
   const { record } = setUp(Array.from({ length: 10_001 }, (_, i) => funding(i, i > 9_900 ? { witnessBytes } : {})));
   const outputs = Array.from({ length: 2 * 966 }, (_, i) => ({ spend: { blockHeight: 800_001 + i } }));
   const made = await record({ fundingSpend: { blockHeight: 800_000 }, outputs });
   const { fundings, heights } = brief(made)!;
-  expect([fundings.length, fundings.at(-1)]).toEqual([MAX_FUNDINGS, 10_000]);
-  expect(heights).toHaveLength(MAX_TRACKED_BLOCKS + MAX_FUNDINGS - 1);
+  expect([fundings.length, fundings.at(-1)]).toEqual([MAX_FUNDING_TRANSACTIONS, 10_000]);
+  expect(heights).toHaveLength(MAX_TRACKED_BLOCKS + MAX_FUNDING_TRANSACTIONS - 1);
   expect(heights).toContain(800_000);
   expect(encodeJson(made).length).toBeLessThan(350_000);
 });

@@ -29,13 +29,15 @@ export function openingOf(facts: ChannelFacts, isFunded: boolean): Statement[] {
   const [opener, other] = data.isOpener ? [NAMES.node, NAMES.peer] : [NAMES.peer, NAMES.node];
   const began = `${opener} ${isFunded ? 'opened' : 'began to open'} the channel with`;
   const feeSat = dualFunding?.localFeeSat ?? 0n;
-  const amount = sat(firstCapacityOf(data) - addedMsat(data));
+  // No signature shows that an accepter added nothing, since a tiny contribution has no output.
+  const isCapacity = dualFunding !== undefined && addedMsat(data) === 0n;
+  const amount = `${isCapacity ? 'a capacity of ' : ''}${sat(firstCapacityOf(data) - addedMsat(data))}`;
   if (data.isRecovered) {
     const loss = start.isRecovered
       ? 'restored the channel from a backup, which records no payments'
       : 'found the funding output on chain';
     return [
-      ['remark', `${began} ${dualFunding ? 'a capacity of ' : ''}${amount}`],
+      ['remark', `${began} ${amount}`],
       ['remark', `this node lost its state, and ${loss}`],
     ];
   }
