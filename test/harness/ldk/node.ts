@@ -275,6 +275,20 @@ export class LdkNode {
     this.#isStopped = false;
   }
 
+  /**
+   * Returns a function that restarts the node with its present state, as if its operator restored an old backup. LDK
+   * panics if a peer then proves that this state is stale, so keep the peers offline.
+   */
+  snapshot(): () => Promise<void> {
+    this.#live().saveAll();
+    const restore = this.#world.store.snapshot();
+    return async () => {
+      await this.stop();
+      restore();
+      await this.restart();
+    };
+  }
+
   /** Idempotent. */
   async stop(): Promise<void> {
     if (this.#isStopped) return;

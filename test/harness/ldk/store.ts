@@ -28,6 +28,16 @@ export class LdkStore {
   get monitors(): readonly Uint8Array[] {
     return [...this.#monitors.values()];
   }
+
+  /** Returns a function that puts the present manager and monitors back. */
+  snapshot(): () => void {
+    const [manager, monitors] = [this.manager, new Map(this.#monitors)];
+    return () => {
+      this.manager = manager;
+      this.#monitors.clear();
+      for (const [outpoint, bytes] of monitors) this.#monitors.set(outpoint, bytes);
+    };
+  }
 }
 
 function nameOf(outpoint: ldk.OutPoint): string {
