@@ -82,7 +82,7 @@ describeInBrowser('the viewer of audit files', () => {
     await visitor.sees(`The peer failed the channel with an error, saying: “${ERROR}”`);
     const summary = visitor.find('region', 'What happened');
     expect(await summary.textContent()).toMatch(
-      /paid the peer 250\s001\.501 sat in 2 payments.*in the end, this node got/,
+      /paid the peer 250\s001\.501 sat in 2 HTLCs.*in the end, this node got/,
     );
     await expectOnFirstScreen(visitor, ['Lifecycle']);
     for (const picture of [/^Where the money went\. This node: /, /^Balances over time.*force close/])
@@ -310,6 +310,16 @@ describeInBrowser('the viewer of audit files', () => {
         );
     },
   );
+
+  it("shows the file that the verdict rests on, although the cheater's comes first", async () => {
+    const { channel, ...files } = await closedChannel('breach');
+    channel.mesh.end();
+    await open('viewer.html');
+    await choose('Choose files', saved('cheater.audit', files.bob), saved('victim.audit', files.alice));
+    await visitor.seesHeading(/^Proven by signatures: bob .* cheated/);
+    await visitor.find('button', /^bob cheated/).waitFor();
+    await expectOnFirstScreen(visitor, ['Lifecycle']);
+  });
 
   it('opens a breach with `runnel audit view --example`', async () => {
     expect(await runnel('audit', 'view', '--example', '--out', join(folder, 'example.html'))).toMatchObject({

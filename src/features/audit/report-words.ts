@@ -58,6 +58,8 @@ export function headlineOfAll({ reports, comparisons }: Judgement): string {
 export interface Ruling {
   readonly verdict: Verdict;
   readonly report: AuditReport;
+  /** The place of that report's file. */
+  readonly place: number;
 }
 
 /** An older export cannot know of a later close, and a cheater's export does not show its breach. */
@@ -69,10 +71,10 @@ function rankOf({ verdict: { grade, isBreach, gaps }, report }: Ruling): number[
 
 /** Returns one verdict for each channel: the one that says the most. */
 export function rulingsOf({ reports, comparisons }: Judgement): Ruling[] {
-  const joint = comparisons.flatMap(({ report: { verdict, files, narrator = 0 } }) =>
-    verdict ? { verdict, report: files[narrator] ?? files[0] } : [],
+  const joint = comparisons.flatMap(({ places, report: { verdict, files, narrator = 0 } }) =>
+    verdict ? { verdict, report: files[narrator] ?? files[0], place: places[narrator] ?? 0 } : [],
   );
-  const single = reports.flatMap((report) => (report.verdict ? { verdict: report.verdict, report } : []));
+  const single = reports.flatMap((report, place) => (report.verdict ? { verdict: report.verdict, report, place } : []));
   // A forged file may give the channel's id to other nodes.
   const channelOf = ({ report: { channel } }: Ruling): string =>
     `${channel?.channelId} ${[channel?.nodeId, channel?.peerId].toSorted()}`;

@@ -38,6 +38,11 @@ it('verify, compare and report confirm a close with --chain, and name it once a 
   }
   expect(readFileSync(page, 'utf8')).toMatch(/id="chain">\{"network":"regtest"/);
 
+  expect(await at(mesh.bob, 'report', alice, '--out', alice)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('would overwrite that audit file'),
+  });
+
   await mesh.reorg(1);
   const { transactions, chain } = JSON.parse((await at(mesh.bob, 'verify', alice, '--chain', '--json')).stdout);
   expect([transactions, chain]).toMatchObject([

@@ -192,9 +192,7 @@ export function renderCompare(report: CompareReport, names: readonly [string, st
     failure && section('WHY', harmless(failure.reason)),
     offChainText(files),
     lead && partiesText(lead),
-    story &&
-      story.sentences.length > 0 &&
-      section('WHAT THE FILES ESTABLISH', sentencesText(story.sentences, hasEvidence)),
+    story && story.sentences.length > 0 && section('WHAT THE FILES ESTABLISH', storyText(story, hasEvidence)),
     differences.length > 0 && section('WHAT ONLY ONE FILE SAYS', sentencesText(differences, hasEvidence)),
     ...(divergence ? [section('FIRST DIFFERENCE', divergenceText(divergence))] : []),
     section('FILES', table(['FILE', 'NODE', 'ENTRIES', 'BY ITSELF'], rows, '')),

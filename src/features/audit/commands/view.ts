@@ -1,8 +1,9 @@
 /** `runnel audit view` and `runnel audit report` show audit files as a page that needs neither node nor network. */
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, statSync, type Stats } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Argument, Option } from 'commander';
+import { userPath } from '../../../adapters/files/paths.ts';
 import { openInBrowser } from '../../../adapters/process/browser.ts';
 import { buildOnFirstUse } from '../../../adapters/process/first-use.ts';
 import { packageFile } from '../../../adapters/process/version.ts';
@@ -50,7 +51,7 @@ export const auditViewVerb: LocalVerb = {
     const page = await pageOf({ files, summary: '', chain });
     const named = options.out as string | undefined;
     const path = named ?? join(mkdtempSync(join(tmpdir(), 'runnel-audit-')), 'audit.html');
-    writeNamedFile(path, page);
+    writePage(path, page, files);
     surroundings.out(`${asJson ? json({ path }) : path}\n`);
     if (named === undefined) await openInBrowser(path, surroundings.environment);
   },
@@ -82,7 +83,7 @@ export const auditReportVerb: LocalVerb = {
     const isCorrect = isFaultless(judgement);
     const path = (options.out as string | undefined) ?? `${args[0]}.html`;
     const names = files.map(({ name }) => name);
-    writeNamedFile(path, await pageOf({ files, summary: renderJudgement(judgement, names), chain }));
+    writePage(path, await pageOf({ files, summary: renderJudgement(judgement, names), chain }), files);
     const verdicts = rulingsOf(judgement).map(({ verdict }) => harmless(verdictLine(verdict)));
     const words = [...verdicts, headlineOfAll(judgement), `The report is in ${path}`].join('\n');
     surroundings.out(`${asJson ? json({ path, isCorrect }) : words}\n`);
@@ -118,6 +119,17 @@ async function verified(
 ): Promise<VerifiedFile[]> {
   const [verify, { verifiedFile }] = await Promise.all([verifier(surroundings, asJson), import('../compare.ts')]);
   return files.map(({ path }) => verifiedFile((options) => verify(path, options)));
+}
+
+function writePage(path: string, page: string, files: readonly NamedFile[]): void {
+  const target = statSync(userPath(path), { throwIfNoEntry: false });
+  const isTarget = ({ dev, ino }: Stats): boolean => dev === target?.dev && ino === target.ino;
+  if (files.some((file) => isTarget(statSync(file.path))))
+    throw new UsageError(
+      `--out ${path} would overwrite that audit file`,
+      'runnel audit report channel.audit --out channel.html',
+    );
+  writeNamedFile(path, page);
 }
 
 async function pageOf(content: PageContent): Promise<string> {

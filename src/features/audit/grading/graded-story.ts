@@ -50,7 +50,8 @@ export function assess(file: Case): AssessedStory {
       { ...each, ...grading, text, isShared },
     ];
   });
-  return { ...draft, sentences };
+  const caveat = draft.caveat?.replace(/^The journal/, "This node's file");
+  return { ...draft, sentences, ...(caveat && { caveat }) };
 }
 
 /** The balances in a journal cannot be proven, but the outputs of a commitment that the peer has signed can. */

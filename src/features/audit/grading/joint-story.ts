@@ -40,7 +40,7 @@ export function jointStory(pair: readonly (Graded | undefined)[]): JointStory | 
   if (lead === undefined) return undefined;
   const aliases = aliasesOf(lead.file.header.notes);
   const isJoint = ({ grade, isShared }: Assessed): boolean => grade !== 'stated' || isShared;
-  const { sentences, flow: _flow, caveat: _caveat, ...rest } = lead.assessed;
+  const { sentences, flow: _flow, ...rest } = lead.assessed;
   const hasSameClose = other !== undefined && closingOf(other.file)?.txid === closingOf(lead.file)?.txid;
   const isTold = ({ claim, grade, isShared }: Assessed): boolean =>
     isShared ||

@@ -9,7 +9,7 @@ import { endingOf, payoutsOf } from '../story/payouts.ts';
 import type { Claim } from '../story/types.ts';
 import { listed, NAMES, sentence } from '../story/words.ts';
 import { sourceOf, uncapitalized, type AssessedStory } from './graded-story.ts';
-import { peersClose, type Case } from './proofs.ts';
+import { closingOf, peersClose, type Case } from './proofs.ts';
 import type { Grade, Verdict } from './types.ts';
 
 /** What the chain says beyond the transactions. `isUnspent` is about the funding output of an open channel. */
@@ -101,7 +101,7 @@ function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefin
   const isStated = (claim: Claim): boolean =>
     story.sentences.some((each) => each.claim === claim && each.grade === 'stated');
   const byPeersFile = listed([
-    ownership.keys === 'none' && 'who the peer is',
+    ownership.keys === 'none' && "the peer's node id",
     ownership.keys !== 'all' &&
       ending !== undefined &&
       ending !== 'cooperative' &&
@@ -115,19 +115,30 @@ function gapsOf(file: Case, story: AssessedStory, chain: ChainStanding | undefin
   const isUnresolved = payoutsOf(data).some(({ party, swept }) => party === 'undecided' || (swept && !swept.spend));
   const expectsSpend = lifecycleOf(value) !== 'normal' || data.splices !== undefined;
   const closing = story.sentences.find(({ claim }) => claim === 'closingTransaction');
-  const onlyRunnel = ownership.keys === 'all' ? '' : ' Only a Runnel node can export one.';
+  const adding = sentence(`adding the peer's file would establish ${byPeersFile}`);
+  const isUnattested = file.header.attestation === undefined;
   return [
     chain?.isUnspent === false &&
       (expectsSpend
         ? 'The funding output is spent, perhaps by the close or the splice that is pending in the file.'
         : 'The funding output is spent in a block or in the mempool, so the file is outdated or incomplete.'),
+    ending === undefined &&
+      chain !== undefined &&
+      chain.isUnspent === undefined &&
+      'The chain backend has not shown that the funding output is still unspent, so the channel may have closed.',
+    ending !== undefined &&
+      peer?.sound !== undefined &&
+      closingOf(peer.sound) === undefined &&
+      "The peer's file ends before the close.",
     ownership.keys === 'all' && ending !== 'ours' && closing?.grade === 'stated' && closing.reason,
     peer === undefined &&
       byPeersFile !== '' &&
-      `${sentence(`adding the peer's file would establish ${byPeersFile}`)}${onlyRunnel}`,
+      (isUnattested
+        ? `The file has no attestation from the peer. ${adding.slice(0, -1)}, if the peer runs Runnel.`
+        : adding),
     isUnresolved && 'The file ends before all outputs of the close are spent. A later export would show the rest.',
     chain === undefined &&
       transactions.length > 0 &&
-      `The chain was not checked: the command line's option --chain would confirm ${ending === undefined ? 'the funding output' : 'the close'}.`,
+      'The chain was not checked: the command line option --chain would confirm the transactions.',
   ].filter((gap) => gap !== false);
 }

@@ -114,7 +114,7 @@ function ended(facts: ChannelFacts, ending: Ending, payouts: readonly Payout[]):
             : 'The peer cheated',
         [
           'closingTransaction',
-          `the peer cheated: it broadcast its revoked ${commitment}, which gave it ${sat(toMsat(claimedSat))}`,
+          `the peer cheated: it broadcast its revoked ${commitment}, with an output of ${sat(toMsat(claimedSat))} for itself`,
         ],
         ['remark', `the peer's last balance before the breach was ${sat(data.toRemoteMsat)}`],
       ];
@@ -163,7 +163,7 @@ export function outputsSentence(payouts: readonly Payout[]): Omit<Sentence, 'seq
   if (text === '') return undefined;
   const [only, ...more] = payouts.flatMap(({ htlc }) => htlc ?? []);
   if (only === undefined) return { text: sentence(text), topics: ['outputs'] };
-  const inFlight = `${more.length === 0 ? 'a payment was' : `${more.length + 1} payments were`} in flight at the close`;
+  const inFlight = `${more.length === 0 ? 'a payment was' : `${more.length + 1} HTLCs were`} in flight at the close`;
   return {
     text: sentence(`${inFlight}: ${text}`),
     topics: ['outputs'],

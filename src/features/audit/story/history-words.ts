@@ -80,7 +80,7 @@ export function paymentsText(facts: ChannelFacts): string | undefined {
     return `${since}${netText(facts, late('received', received) - late('offered', offered))}`;
   }
   const paid = (payer: string, payee: string, { count, amountMsat }: HtlcSum): string | false =>
-    count > 0 && `${payer} paid ${payee} ${sat(amountMsat)} in ${counted(count, 'payment')}`;
+    count > 0 && `${payer} paid ${payee} ${sat(amountMsat)} in ${counted(count, 'HTLC')}`;
   const made = listed([paid(NAMES.node, NAMES.peer, offered), paid(NAMES.peer, NAMES.node, received)]);
   const none =
     data.fundingSpend === undefined ? 'no payment was completed' : 'no payment was completed before the close';

@@ -1,6 +1,7 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ChainFindings } from '../../../features/audit/on-chain/findings.ts';
+import { rulingsOf } from '../../../features/audit/report-words.ts';
 import { harmless } from '../../dashboard/lib/text.ts';
 import { SearchForm } from '../../dashboard/ui/search-form.tsx';
 import { Problem } from '../../dashboard/ui/states.tsx';
@@ -9,7 +10,7 @@ import { FileSearch } from './file-search.tsx';
 import { FileSequence } from './file-sequence.tsx';
 import { FileView } from './file-view.tsx';
 import { filesInPage, findingsInPage } from './given-files.ts';
-import { Inspection } from './inspection.ts';
+import { Inspection, type OpenFile } from './inspection.ts';
 import { go, place, placeOfFile } from './place.ts';
 import { VerdictView } from './verdict.tsx';
 
@@ -39,6 +40,7 @@ export function App() {
       <div class="page-head">
         <h1>Audit of a Lightning channel</h1>
         {shown !== undefined && <SearchForm />}
+        {shown !== undefined && <FileChoice inspection={shown} />}
         <div class="end buttons screen-only">
           <Choose label={shown === undefined ? 'Choose files' : 'Other files'} onFiles={inspect} />
           {shown !== undefined && (
@@ -94,34 +96,47 @@ function Welcome() {
   );
 }
 
+/** Returns the file that the address names. The default is the file that the verdict rests on. */
+function shownFile({ files, verdict }: Inspection): OpenFile | undefined {
+  const { view, node } = place.value ?? {};
+  if (view === 'sequence' || view === 'search') return undefined;
+  const [ruling] = verdict.value === undefined ? [] : rulingsOf(verdict.value);
+  const at = (wanted: unknown): OpenFile | undefined =>
+    files.value.find((each) => String(each.place) === String(wanted));
+  return at(node) ?? at(ruling?.place) ?? files.value[0];
+}
+
+function FileChoice({ inspection }: { readonly inspection: Inspection }) {
+  const file = shownFile(inspection);
+  if (inspection.files.value.length < (file === undefined ? 1 : 2)) return null;
+  return (
+    <div class="buttons screen-only" role="group" aria-label="Whose file to show">
+      {inspection.files.value.map((each) => (
+        <button
+          key={each.place}
+          type="button"
+          class={each === file ? 'primary' : undefined}
+          aria-pressed={each === file}
+          onClick={() => go(placeOfFile(each))}
+        >
+          {harmless(each.name, 60)}
+          {inspection.verdict.value?.reports[each.place]?.failure !== undefined && ' (wrong)'}
+        </button>
+      ))}
+    </div>
+  );
+}
+
 function Files({ inspection }: { readonly inspection: Inspection }) {
-  const files = inspection.files.value;
   const failure = inspection.failure.value;
-  const { view, id = '', node, at, query } = place.value ?? {};
-  const isOfAllFiles = view === 'sequence' || view === 'search';
-  const file = isOfAllFiles ? undefined : (files.find((each) => String(each.place) === node) ?? files[0]);
-  useEffect(() => void (isOfAllFiles && scrollTo(0, 0)), [view, id]);
+  const { view, id = '', at, query } = place.value ?? {};
+  const file = shownFile(inspection);
+  useEffect(() => void ((view === 'sequence' || view === 'search') && scrollTo(0, 0)), [view, id]);
   if (failure !== undefined) return <Problem failure={failure} />;
   return (
     <>
-      <div class="verdict-and-files">
+      <div class="verdicts">
         <VerdictView inspection={inspection} />
-        {(files.length > 1 || isOfAllFiles) && (
-          <div class="buttons screen-only" role="group" aria-label="Whose file to show">
-            {files.map((each) => (
-              <button
-                key={each.place}
-                type="button"
-                class={each === file ? 'primary' : undefined}
-                aria-pressed={each === file}
-                onClick={() => go(placeOfFile(each))}
-              >
-                {harmless(each.name, 60)}
-                {inspection.verdict.value?.reports[each.place]?.failure !== undefined && ' (wrong)'}
-              </button>
-            ))}
-          </div>
-        )}
       </div>
       {view === 'sequence' && <FileSequence inspection={inspection} paymentHash={id} />}
       {view === 'search' && <FileSearch inspection={inspection} text={query?.q ?? ''} />}

@@ -86,18 +86,22 @@ function RulingView({ ruling: { verdict, report }, checks }: { readonly ruling: 
         <span class="how">{GRADE_TITLES[verdict.grade]}:</span> {verdict.text}
       </h2>
       <p class="wrap">{notes.filter(Boolean).join(' ')}</p>
-      <dl>
-        <dt>{node ?? 'This node'}, the exporter</dt>
-        <dd class="mono">{channel?.nodeId}</dd>
-        <dt>Funding, on {channel?.network}</dt>
-        <dd class="mono">{channel?.fundingOutpoint}</dd>
-        <dt>
-          {peer ?? 'The peer'}, {verdict.isPeerProven ? 'id proven' : 'id not proven'}
-        </dt>
-        <dd class="mono">{channel?.peerId}</dd>
-        <dt>Close</dt>
-        <dd class="mono">{closing?.txid ?? 'none in the file'}</dd>
-      </dl>
+      <div class="ids">
+        <dl>
+          <dt>{node ?? 'This node'}, the exporter</dt>
+          <dd class="mono">{channel?.nodeId}</dd>
+          <dt>
+            {peer ?? 'The peer'}, {verdict.isPeerProven ? 'id proven' : 'id not proven'}
+          </dt>
+          <dd class="mono">{channel?.peerId}</dd>
+        </dl>
+        <dl>
+          <dt>Funding, on {channel?.network}</dt>
+          <dd class="mono">{channel?.fundingOutpoint}</dd>
+          <dt>Close</dt>
+          <dd class="mono">{closing?.txid ?? 'none in the file'}</dd>
+        </dl>
+      </div>
     </section>
   );
 }

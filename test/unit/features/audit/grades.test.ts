@@ -40,7 +40,8 @@ function using(close: Parameters<typeof closedChannel>[0]): ClosedChannel {
 
 describe('a breach', () => {
   const closed = using('breach');
-  const CHEATED = 'proven: bob cheated: it broadcast its revoked commitment 0, which gave it 300000 sat.';
+  const CHEATED =
+    'proven: bob cheated: it broadcast its revoked commitment 0, with an output of 300000 sat for itself.';
 
   it("is proven by the victim's file alone, with the signatures and the secret", () => {
     const report = verifyTexts(closed.alice);
@@ -90,7 +91,7 @@ describe('a breach', () => {
 
   it('is the verdict of `compare`, which then tells what only one file says', async () => {
     const both = await compared(closed.bob, closed.alice);
-    expect(establishedIn(both)).toEqual([OPENED, 'proven: bob paid alice 200000 sat in 1 payment.', CHEATED]);
+    expect(establishedIn(both)).toEqual([OPENED, 'proven: bob paid alice 200000 sat in 1 HTLC.', CHEATED]);
     expect(renderCompare(both, ['b', 'a'])).toMatch(
       /^PROVEN BY SIGNATURES: bob \(\w{16}\) cheated[^]*According to both files, the closing transaction[^]*WHAT ONLY ONE FILE SAYS[^]*According to bob's file, bob broadcast its revoked/,
     );
@@ -150,7 +151,7 @@ describe('a cooperative close', () => {
     expect(both.differences).toEqual([]);
     expect(establishedIn(both)).toEqual([
       OPENED,
-      'proven: bob paid alice 200000 sat in 1 payment.',
+      'proven: bob paid alice 200000 sat in 1 HTLC.',
       'proven: bob asked to close the channel.',
       SIGNED,
       IN_BLOCK,

@@ -50,7 +50,7 @@ async function storyAt(node: MeshNode): Promise<Story> {
     ...each,
     text: unsourced(each.text),
   }));
-  const plain = JSON.stringify({ ...story, sentences });
+  const plain = JSON.stringify({ ...story, sentences }).replace("This node's file does", 'The journal does');
   expect(asJson(told).story).toEqual({ aliases, ...JSON.parse(withAliases(plain, aliases)) });
   if (story?.flow !== undefined) expect(missingMsat(story)).toBe(0n);
   return story!;
@@ -69,7 +69,7 @@ describe("a channel's story", () => {
     expect(shareMsat(await storyAt(bob), 'peer')).toBe(toLocalMsat);
     expect(textsOf(story)).toEqual([
       'This node opened the channel with 1000000 sat, and pushed 300000 sat of it to the peer.',
-      'This node paid the peer 825000.001 sat in 2 payments, and the peer paid this node 11000 sat in 2 payments.',
+      'This node paid the peer 825000.001 sat in 2 HTLCs, and the peer paid this node 11000 sat in 2 HTLCs.',
       expect.stringMatching(
         `^In 3 splices, this node added 500000 sat and took out 5\\d{4} sat, .* capacity ${fundingSatoshis} sat`,
       ),
@@ -191,7 +191,7 @@ describe("a channel's story", () => {
       .toContainEqual(expect.stringMatching(/s bob error.*a commitment that this node had revoked/));
     const story = await storyAt(alice);
     expect(textsOf(story).slice(2, 6)).toEqual([
-      'The peer cheated: it broadcast its revoked commitment 0, which gave it 300000 sat.',
+      'The peer cheated: it broadcast its revoked commitment 0, with an output of 300000 sat for itself.',
       "The peer's last balance before the breach was 100000 sat.",
       expect.stringMatching(/^The closing transaction confirmed/),
       'A penalty transaction claimed 300000 sat for this node.',
@@ -286,7 +286,7 @@ describe("a channel's story", () => {
     const { index } = channelOf(bob, alice);
     await tell(mesh, bob, alice, { type: 'fundingDoubleSpent' });
     expect(textsOf(asJson(await new JournalStories(bob.node.channelStore).of(index)).story!).slice(1)).toEqual([
-      'The peer paid this node 9000 sat in 1 payment.',
+      'The peer paid this node 9000 sat in 1 HTLC.',
       'The funding transaction did not confirm, so the channel was abandoned, and neither side can claim its balance.',
     ]);
   });
