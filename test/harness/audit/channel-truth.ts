@@ -136,7 +136,7 @@ function paymentClauses(payments: History['payments'], end: string): Clause[] {
   if (payments.length === 0) return [`no payment was completed${end}`];
   return [...Map.groupBy(payments, ({ payer }) => payer)].map(
     ([payer, made]) =>
-      `${payer} paid ${otherThan(payer)} ${total(made)} sat in ${made.length} payment${made.length > 1 ? 's' : ''}`,
+      `${payer} paid ${otherThan(payer)} ${total(made)} sat in ${made.length} htlc${made.length > 1 ? 's' : ''}`,
   );
 }
 
@@ -185,7 +185,7 @@ function closeSentences(owner: Name, built: BuiltCommitment, isBreach: boolean, 
     [
       `${owner} cheated`,
       `it broadcast its revoked commitment ${number}`,
-      `which gave it ${paidBy(built, 'to_local')} sat`,
+      `with an output of ${paidBy(built, 'to_local')} sat for itself`,
     ],
   ];
 }
@@ -193,7 +193,7 @@ function closeSentences(owner: Name, built: BuiltCommitment, isBreach: boolean, 
 function outputClauses(fates: readonly Fate[]): Clause[] {
   const numHtlcs = fates.filter(({ how }) => how === 'timeout' || how === 'preimage').length;
   return [
-    numHtlcs > 0 && `${numHtlcs === 1 ? 'a payment was' : `${numHtlcs} payments were`} in flight at the close`,
+    numHtlcs > 0 && `${numHtlcs === 1 ? 'a payment was' : `${numHtlcs} htlcs were`} in flight at the close`,
     ...[...Map.groupBy(fates, ({ taker, how }) => `${taker} ${how}`).values()].flatMap((group): Clause[] => {
       const { taker, how } = group[0]!;
       const htlcs = `${group.length === 1 ? 'an htlc' : `${group.length} htlcs`} of ${total(group)} sat`;

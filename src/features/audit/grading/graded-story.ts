@@ -38,18 +38,23 @@ export function assess(file: Case): AssessedStory {
     theirs &&
       draftOf(theirs.facts, theirs.header.notes).sentences.map(({ text }) => meaningOf(withAliases(text, SWAPPED))),
   );
-  const sentences = draft.sentences.flatMap((each): Assessed[] => {
+  const isOpen = closingOf(file) === undefined;
+  const graded = draft.sentences.map((each): Assessed => {
     const isShared = shared.has(meaningOf(each.text));
     const grading = PROOFS[each.claim](file, isShared);
-    const isOpen = closingOf(file) === undefined;
     // Both files of an open channel may be old, so they prove only the payments up to their end.
     const isBounded = each.claim === 'payments' && grading.grade === 'proven' && isOpen;
     const text = isBounded ? `Up to the end of both files, ${uncapitalized(each.text)}` : each.text;
-    return [
-      ...(each.claim === 'shares' && isOpen ? signedBalances(file) : []),
-      { ...each, ...grading, text, isShared },
-    ];
+    return { ...each, ...grading, text, isShared };
   });
+  // The peer also signs commitments for splices and RBF attempts that never confirm, and those can pay any amount.
+  const isDualFunded = file.facts.snapshot.data.dualFunding !== undefined;
+  const isFundingReal = graded.every(
+    ({ claim, grade }) => grade !== 'stated' || !(claim === 'splices' || (claim === 'opening' && isDualFunded)),
+  );
+  const sentences = graded.flatMap((each) =>
+    each.claim === 'shares' && isOpen && isFundingReal ? [...signedBalances(file), each] : each,
+  );
   const caveat = draft.caveat?.replace(/^The journal/, "This node's file");
   return { ...draft, sentences, ...(caveat && { caveat }) };
 }

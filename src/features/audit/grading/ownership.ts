@@ -46,7 +46,10 @@ export function ownershipOf({ header, facts }: SoundFile, peer: PeersFile | unde
     const keys = [...keysOf(header.local), ...keysOf(header.remote)].map(hexOf);
     return { keys: new Set(keys).size === keys.length ? 'all' : 'funding', evidence };
   }
-  const announced = equals(fundingPubkey, channel.remote.fundingPubkey) ? announcedBy(header, facts) : undefined;
+  // A checkpoint can invent a splice that leads to another channel with the same peer, and show that one's announcement.
+  const isTraced = facts.first === 0 || channel.formerFundings === undefined;
+  const announced =
+    isTraced && equals(fundingPubkey, channel.remote.fundingPubkey) ? announcedBy(header, facts) : undefined;
   return announced === undefined
     ? { keys: 'none', evidence: [] }
     : { keys: 'funding', evidence: signaturesOf("The peer's announcement of the channel", announced) };

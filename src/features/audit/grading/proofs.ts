@@ -213,6 +213,12 @@ const closingTransaction: Proof = (file) => {
 
 const closingBlock: Proof = (file) => {
   const closing = inRole(file, 'close');
+  const data = dataOf(file);
+  const maySplice = data.ending === undefined && !isCooperative(data);
+  // A checkpoint can invent a splice that leads to another channel.
+  const mayBeOthers = file.ownership.keys === 'none' && file.facts.first > 0 && data.formerFundings !== undefined;
+  if ((maySplice || mayBeOthers) && !peersClose(file))
+    return stated('The transaction could be a splice, or the close of another channel.', shown(closing));
   return areConfirmed(closing)
     ? confirmed('It spends the funding output, and is in this block of the best chain.', shown(closing))
     : stated(NO_CHAIN, shown(closing));
@@ -263,9 +269,11 @@ function byPayouts(file: Case, reason: string | undefined): Grading {
 }
 
 const outputs: Proof = (file) => {
-  const told = payoutsOf(dataOf(file)).filter(
-    ({ htlc, reason }) => htlc !== undefined || ['punished', 'punishable', 'escaped'].includes(reason),
-  );
+  const payouts = payoutsOf(dataOf(file));
+  // If the peer can claim a penalty, it may also have taken the balance that the file calls unswept.
+  const isPunished = payouts.some(({ party, reason }) => party === 'peer' && reason === 'punished');
+  const reasons = ['punished', 'punishable', 'escaped', 'dust', ...(isPunished ? ['unswept'] : [])];
+  const told = payouts.filter(({ htlc, reason }) => htlc !== undefined || reasons.includes(reason));
   const isLost = told.some(({ reason }) => reason === 'lost');
   return byPayouts(
     file,

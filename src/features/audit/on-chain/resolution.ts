@@ -175,6 +175,10 @@ function hasOutputs(data: ChannelData, commitment: Transaction, rows: readonly O
   return (
     byIndex.size === firsts.length &&
     firsts.every(isAt) &&
+    // The story finds a row by its outpoint, so a row with a parent must not stand in for an output of the commitment.
+    rows.every(
+      ({ outpoint, parent }) => outpoint !== undefined && (parent === undefined || !equals(outpoint.txid, txid)),
+    ) &&
     data.outputs.every((row) => row.parent === undefined || rows.includes(row)) &&
     commitment.outs.every(({ script }, index) => {
       const row = byIndex.get(index);
