@@ -137,6 +137,13 @@ export const closedBy = (owner: 'local' | 'remote', key: 'kept' | 'own' | 'ownSe
     };
   });
 
+/** Tells the peer's revoked commitment as an ordinary force close. */
+export const hidePenalty = inTurn(
+  closedBy('remote', 'kept'),
+  dropRows(/revoked_(to_local|second_stage)/),
+  editRows(/revoked_htlc/, () => ({ kind: 'htlc' })),
+);
+
 /** Lists every output of the closing transaction whose script a spend has revealed, under the kind that `kindOf` says. */
 export const relisted = (kindOf: (kind: string) => Partial<OutputRow> | undefined): Move =>
   withData(({ outputs }, { channel: { history, truth }, scenario }) => {

@@ -41,9 +41,14 @@ export interface Scenario {
   readonly channels: readonly PlayedChannel[];
 }
 
+interface PlayOptions {
+  readonly bobsSigner?: Signer;
+  readonly zeroFee?: boolean;
+}
+
 const CAPACITY_SAT = 1_000_000n;
 
-class Play {
+export class Play {
   readonly mesh: Mesh;
   readonly nodes: Readonly<Record<Name, MeshNode>>;
   readonly #histories = new Map<string, History>();
@@ -53,9 +58,9 @@ class Play {
     this.nodes = { alice: mesh.named('alice'), bob: mesh.named('bob') };
   }
 
-  static async begin(pushSat: bigint, bobsSigner?: Signer): Promise<Play> {
+  static async begin(pushSat: bigint, { bobsSigner, zeroFee = false }: PlayOptions = {}): Promise<Play> {
     const policyOf = () => ({ toSelfDelay: 6, minimumDepth: 2 });
-    const options = { seed: 'forged', nodes: ['alice'], policyOf, watchesConduct: false };
+    const options = { seed: 'forged', nodes: ['alice'], policyOf, watchesConduct: false, zeroFee };
     const mesh = await Mesh.create(options, (made) => {
       made.add('bob', bobsSigner);
       for (const node of made.nodes) node.options = { journalLimits: { checkpointEntries: 1, keepEntries: 0 } };
@@ -255,7 +260,7 @@ const PLAYS = {
   },
   /** Bob has Alice's basepoints, and force closes. */
   async copied() {
-    const play = await Play.begin(300_000n, copycat());
+    const play = await Play.begin(300_000n, { bobsSigner: copycat() });
     await play.pay('alice', 50_000n);
     await play.confirm(play.copyBobs().commitment);
     await quiet(play.mesh);

@@ -30,7 +30,19 @@ import {
 } from '../../../harness/audit/forgery-scenarios.ts';
 import { askedSeed, effort } from '../../../harness/effort.ts';
 
-const { addRow, closedBy, dropRows, editRows, inTurn, orphan, otherSpender, relisted, unattested, withData } = forge;
+const {
+  addRow,
+  closedBy,
+  dropRows,
+  editRows,
+  hidePenalty,
+  inTurn,
+  orphan,
+  otherSpender,
+  relisted,
+  unattested,
+  withData,
+} = forge;
 
 type Role = `${ScenarioName} ${Name}`;
 const roles = scenarioNames.flatMap((scenario): Role[] => [`${scenario} alice`, `${scenario} bob`]);
@@ -59,11 +71,6 @@ describe.each(roles)('the honest files of %s', (role) => {
   });
 });
 
-const hidePenalty = inTurn(
-  closedBy('remote', 'kept'),
-  dropRows(/revoked_(to_local|second_stage)/),
-  editRows(/revoked_htlc/, () => ({ kind: 'htlc' })),
-);
 const blamePeer = inTurn(
   dropRows(/./),
   closedBy('remote', 'ownSecret'),
