@@ -215,8 +215,10 @@ const closingBlock: Proof = (file) => {
   const closing = inRole(file, 'close');
   const data = dataOf(file);
   const maySplice = data.ending === undefined && !isCooperative(data);
-  // A checkpoint can invent a splice that leads to another channel.
-  const mayBeOthers = file.ownership.keys === 'none' && file.facts.first > 0 && data.formerFundings !== undefined;
+  // The exporter can invent a splice in a checkpoint, or pick the wrong output of one that it claims to have found.
+  const hasUncheckedSplice =
+    data.foundSplices !== undefined || (file.facts.first > 0 && data.formerFundings !== undefined);
+  const mayBeOthers = file.ownership.keys === 'none' && hasUncheckedSplice;
   if ((maySplice || mayBeOthers) && !peersClose(file))
     return stated('The transaction could be a splice, or the close of another channel.', shown(closing));
   return areConfirmed(closing)
