@@ -1,6 +1,7 @@
 // @module-tag long
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { attestationMessages } from '../../protocols/wire/attestation.ts';
 import { encodeMessage, messageTables, type Message, type MessageName } from '../../protocols/wire/messages.ts';
 import { streamMessages } from '../../protocols/wire/streams.ts';
 import { arbitraries } from '../harness/wire/arbitraries.ts';
@@ -118,7 +119,8 @@ function writeMessage(format: Format, message: Message): Uint8Array {
 }
 
 const boltNames = (Object.keys(messageTables) as MessageName[]).filter(
-  (name): name is keyof typeof formats => name !== 'lsps' && !Object.hasOwn(streamMessages, name),
+  (name): name is keyof typeof formats =>
+    name !== 'lsps' && !Object.hasOwn({ ...streamMessages, ...attestationMessages }, name),
 );
 
 describe('the message formats of BOLT 1, 2 and 7', () => {

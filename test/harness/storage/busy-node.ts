@@ -331,6 +331,7 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO peers_said VALUES (unhex('${peer}'), '/memory/alice');
     INSERT INTO peers_named VALUES (unhex('${peer}'));
     INSERT INTO gossip_changed_channels SELECT min(short_channel_id_u64) FROM gossip_channels;
+    INSERT INTO peer_aliases VALUES ('${peer}', zeroblob(32));
     INSERT INTO gossip_changed_nodes VALUES ('${peer}');
     INSERT INTO liquidity SELECT min(short_channel_id_u64), 1, 5000, ${nowMs}, 900000, ${nowMs}, ${nowMs}, 60000
       FROM gossip_channels;

@@ -36,8 +36,9 @@ describe('a message for a channel that is not known', () => {
     const answers = bench.receive('mallory', example!);
     const { channelId, temporaryChannelId } = example as { channelId?: Uint8Array; temporaryChannelId?: Uint8Array };
     const known = channelId ?? temporaryChannelId;
-    // A tx_abort may be the echo of one that ended an opening.
-    if (known === undefined || ['error', 'warning', 'tx_abort'].includes(name)) expect(answers).toEqual([]);
+    // A tx_abort may be the echo of one that ended an opening. An attestation must never fail a channel.
+    if (known === undefined || ['error', 'warning', 'tx_abort', 'channel_attestation'].includes(name))
+      expect(answers).toEqual([]);
     else expect(answers).toMatchObject([{ type: 'error', channelId: known }]);
     expect([...bench.channels.all()]).toEqual([]);
     expect(bench.store.nextIndex()).toBeLessThanOrEqual(1);

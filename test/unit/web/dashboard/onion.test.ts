@@ -171,7 +171,9 @@ it('blames no single node for a failure in a blinded path', async () => {
   const { invoice, paymentHash } = await api('erin').invoice({ amountMsat: 1_000_000n, blind: true });
   await api('erin').cancelinvoice({ paymentHash });
   const { attempts } = await ended('alice', await api('alice').pay({ invoice }));
-  const route = drawnRoute(attempts, idOf('alice'), attempts.length - 1);
+  // The invoice has a second blinded path, which begins at Bob.
+  const atCarol = attempts.findIndex(({ failure }) => failure?.nodeId === idOf('carol'));
+  const route = drawnRoute(attempts, idOf('alice'), atCarol);
   expect(notesAt(route, 'carol')).toEqual([
     expect.stringMatching(/failed here or further on$/),
     'invalid_onion_blinding',
