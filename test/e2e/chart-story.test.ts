@@ -145,20 +145,20 @@ describeInBrowser('the chart as a story', () => {
     ]);
 
     await goTo(signing);
-    await visitor.clicks('button', /^alice asked to close/);
+    await visitor.clicks('button', /alice asked to close/);
     await seesEntry(moments.length - 1);
     expect(await texts('.step.chosen text')).toEqual(['3', '4', '5']);
     await visitor.find('button', 'Transition: Opening → Confirming').locator('text').last().click();
     expect([await chosen(), await texts('.step.chosen text')]).toEqual([
-      [expect.stringMatching(/^alice opened/)],
+      [expect.stringMatching(/alice opened/)],
       ['1', '2'],
     ]);
     await visitor.press('End', 'Enter');
-    expect(await chosen()).toEqual([expect.stringMatching(/^In the end, alice got/)]);
+    expect(await chosen()).toEqual([expect.stringMatching(/in the end, alice got/)]);
     await visitor.press('Space');
     expect([await chosen(), await texts('.chosen')]).toEqual([[], []]);
 
-    await visitor.find('button', /^alice paid bob/).press('Enter');
+    await visitor.find('button', /alice paid bob/).press('Enter');
     await expectOnFirstScreen(visitor, PAYMENT_HEADINGS);
     const lit = await page.locator('.edge.chosen text').allTextContents();
     expect(lit).toEqual(expect.arrayContaining(['offer', 'release', 'revoke_and_ack']));

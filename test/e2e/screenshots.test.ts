@@ -1,10 +1,11 @@
 /** Takes the pictures in docs/screenshots. Skipped unless `./scripts/screenshots` asks for them. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { dashboardForPictures } from '../../scripts/animate/dashboard.ts';
+import { readAudit } from '../../src/adapters/files/audit-file.ts';
 import { packageFile } from '../../src/adapters/process/version.ts';
 import { cheat } from '../../src/devnet/cluster/lessons/stories/cheat.ts';
 import type { NodeProcess } from '../../src/devnet/cluster/node-process.ts';
@@ -193,7 +194,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
   });
 
   it.skipIf(folder === undefined)('are taken of an audit and a lesson', async () => {
-    const files = [{ name: 'alice.audit', bytes: readFileSync(packageFile('docs/operating/breach.audit.gz')) }];
+    const files = [{ name: 'alice.audit', bytes: readAudit(packageFile('docs/operating/breach.audit.gz')) }];
     const pages = mkdtempSync(join(tmpdir(), 'runnel-screenshots-'));
     const report = join(pages, 'report.html');
     writeFileSync(report, viewerPage({ files, summary: '' }));
