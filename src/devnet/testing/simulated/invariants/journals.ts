@@ -81,7 +81,11 @@ function pairFaults(...ends: readonly [ChannelEnd, ChannelEnd]): string[] {
     (options) => verifyTexts(linesOf(ends[1], 0), options),
   ]);
   const isClosed = files.every(({ transactions }) => transactions?.some(({ role }) => role === 'close'));
-  if (agrees && isClosed && verdict?.grade === 'stated')
+  // A revoked commitment that pays its owner nothing has no output with which to prove the breach.
+  const hasNoProof =
+    verdict?.isBreach === true &&
+    ends.every(({ snapshot }) => snapshot.data.outputs.every(({ kind }) => !kind.startsWith('revoked')));
+  if (agrees && isClosed && !hasNoProof && verdict?.grade === 'stated')
     return [`${nameOf(ends[0])} and the peer's do not prove how the channel ended: ${verdict.text}`];
   if (agrees) return [];
   const broken = files.flatMap((file, index) =>
