@@ -50,8 +50,6 @@ export interface VerifyOptions {
     readonly bytes: number;
     readonly entries: number;
   }) => void;
-  /** Called with the header, once its signatures are checked. */
-  readonly onHeader?: (header: AuditHeader) => void;
   /** Called with each entry that holds, and the channel after it. */
   readonly onEntry?: (entry: JournalEntry, channel: ChannelReplay) => void;
   /** Called with each commitment that holds. */
@@ -125,7 +123,6 @@ class Audit {
     const { attestation } = this.header;
     if (attestation !== undefined && !isAttestedByPeer(this.header, attestation))
       throw new AuditError('audit_signature', "the peer's attestation is not a signature of the channel in the header");
-    this.#options.onHeader?.(this.header);
   }
 
   take(line: string): void {
