@@ -38,7 +38,7 @@ export interface Verdict {
   readonly grade: Grade;
   /** A revoked commitment was broadcast, or the file says so. */
   readonly isBreach: boolean;
-  /** The chain confirms the verdict, and the files cannot be hiding a breach. */
+  /** The chain confirms the verdict. After a force close, both files also have that commitment as unrevoked. */
   readonly isClear: boolean;
   /** The peer's node key has signed for its funding key. */
   readonly isPeerProven: boolean;
