@@ -35,14 +35,14 @@ export function inputSighashes({ version, ins, outs, locktime }: Transaction): I
   };
 }
 
-const outpoint = ({ hash, index }: TxInput): Uint8Array[] => [hash, uint32(index)];
+export const outpoint = ({ hash, index }: TxInput): Uint8Array[] => [hash, uint32(index)];
 
 /** Prefixes a script with its length, in Bitcoin's CompactSize encoding. */
-function withLength(script: Uint8Array): Uint8Array[] {
+export function withLength(script: Uint8Array): Uint8Array[] {
   const { length } = script;
   if (length < 0xfd) return [Uint8Array.of(length), script];
   if (length <= 0xffff) return [Uint8Array.of(0xfd, length, length >>> 8), script];
   return [Uint8Array.of(0xfe), uint32(length), script];
 }
 
-const uint32 = (value: number): Uint8Array => Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24);
+export const uint32 = (value: number): Uint8Array => Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24);

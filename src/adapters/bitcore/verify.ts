@@ -3,6 +3,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { ScriptError } from '../../bitcoin/script/errors.ts';
 import { ScriptFlag } from '../../bitcoin/script/flags.ts';
 import { type WitnessProgram, isPayToScriptHash, isPushOnly, witnessProgram } from '../../bitcoin/script/parse.ts';
+import { verifyKeyPath } from '../../bitcoin/script/taproot.ts';
 import type { ScriptInput } from '../../bitcoin/script/verifier.ts';
 import { evaluateScript, isTrue } from './interpreter.ts';
 
@@ -10,10 +11,10 @@ const MAX_ELEMENT_SIZE = 520;
 
 /**
  * Checks whether `input` may spend an output with script `scriptPubKey`, by running the input's scriptSig and witness
- * against it (Bitcoin Core's VerifyScript; BIPs 16 and 141). Returns undefined if it may, and the reason if not.
+ * against it (Bitcoin Core's VerifyScript; BIPs 16, 141 and 341). Returns undefined if it may, and the reason if not.
  *
- * Outputs with a witness version above 0 have the rules from before their soft forks: anyone can spend them, unless the
- * flags discourage it.
+ * A Taproot spend by a script path always fails, so that the embedded chain mines no block that bitcoind would refuse.
+ * Anyone can spend the witness programs that no soft fork has defined yet, unless the flags discourage it.
  */
 export function verifyScript(scriptPubKey: Uint8Array, flags: number, input: ScriptInput): ScriptError | undefined {
   const spender = input.transaction.ins[input.index];
@@ -33,7 +34,7 @@ export function verifyScript(scriptPubKey: Uint8Array, flags: number, input: Scr
   if (native !== undefined) {
     hadWitness = true;
     if (scriptSig.length !== 0) return 'WITNESS_MALLEATED';
-    const error = isPayToAnchor(native) ? undefined : verifyWitness(native, witness, flags, input);
+    const error = verifyNativeWitness(native, witness, flags, input);
     if (error !== undefined) return error;
     stack = stack.slice(0, 1);
   }
@@ -60,6 +61,19 @@ export function verifyScript(scriptPubKey: Uint8Array, flags: number, input: Scr
   if ((flags & ScriptFlag.CLEANSTACK) !== 0 && stack.length !== 1) return 'CLEANSTACK';
   if ((flags & ScriptFlag.WITNESS) !== 0 && !hadWitness && witness.length > 0) return 'WITNESS_UNEXPECTED';
   return undefined;
+}
+
+/** Taproot and pay-to-anchor exist only as native outputs. Inside P2SH, they are undefined witness programs. */
+function verifyNativeWitness(
+  native: WitnessProgram,
+  witness: readonly Uint8Array[],
+  flags: number,
+  input: ScriptInput,
+): ScriptError | undefined {
+  if (isPayToAnchor(native)) return undefined;
+  if (native.version !== 1 || native.program.length !== 32) return verifyWitness(native, witness, flags, input);
+  if (input.keyPathSighashes === undefined) return 'UNKNOWN_ERROR';
+  return verifyKeyPath(native.program, witness, input.index, input.keyPathSighashes);
 }
 
 /** Tells whether an output is a pay-to-anchor (version 1, program 4e73). Anyone can spend it to pay a fee. */

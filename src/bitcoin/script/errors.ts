@@ -1,6 +1,6 @@
 /**
  * Lists the reasons why a script can fail: Bitcoin Core's names without `SCRIPT_ERR_`, each with the sentence that
- * bitcoind shows for it.
+ * bitcoind shows for it. Only `TAPROOT_SCRIPT_PATH` is Runnel's own.
  */
 const messages = {
   EVAL_FALSE: 'Script evaluated without error but finished with a false/empty top stack element',
@@ -42,6 +42,10 @@ const messages = {
   WITNESS_MALLEATED_P2SH: 'Witness requires only-redeemscript scriptSig',
   WITNESS_UNEXPECTED: 'Witness provided for non-witness script',
   WITNESS_PUBKEYTYPE: 'Using non-compressed keys in segwit',
+  SCHNORR_SIG_SIZE: 'Invalid Schnorr signature size',
+  SCHNORR_SIG_HASHTYPE: 'Invalid Schnorr signature hash type',
+  SCHNORR_SIG: 'Invalid Schnorr signature',
+  TAPROOT_SCRIPT_PATH: 'The embedded chain cannot verify Taproot script-path spends: use the key path, or bitcoind',
   OP_CODESEPARATOR: 'Using OP_CODESEPARATOR in non-witness script',
   SIG_FINDANDDELETE: 'Signature is found in scriptCode',
   UNKNOWN_ERROR: 'unknown error',

@@ -2,7 +2,7 @@ import { inputSighashes } from '../../../../machines/onchain/input-sighashes.ts'
 import { verifyScript } from '../../../adapters/bitcore/verify.ts';
 import { scriptErrorMessage } from '../../../bitcoin/script/errors.ts';
 import { CONSENSUS_FLAGS, STANDARD_FLAGS } from '../../../bitcoin/script/flags.ts';
-import { witnessProgram } from '../../../bitcoin/script/parse.ts';
+import { type KeyPathSighashes, keyPathSighashes } from '../../../bitcoin/script/taproot.ts';
 import { RejectedError } from '../rejection.ts';
 import type { Coin } from './coins.ts';
 import type { ChainTransaction } from './transaction.ts';
@@ -12,7 +12,8 @@ const MAX_REMEMBERED = 50_000;
 /**
  * Runs the scripts of transactions, and remembers by wtxid which ones passed. So a block need not run the scripts of
  * the mempool's transactions again, and neither need a broadcast after a test. This is safe since a wtxid commits to
- * the scripts, to the witnesses and, through the spent txids, to the coins.
+ * the scripts, to the witnesses and, through the spent txids, to the amounts and scripts of all the coins, which
+ * Taproot signatures cover.
  */
 export class ScriptChecker {
   readonly #consensus = new RecentIds();
@@ -63,20 +64,13 @@ function firstFailure(
   flags: number,
 ): { message: string; debug: string } | undefined {
   const sighashes = inputSighashes(transaction);
+  // Most transactions have no Taproot input, and need not be hashed a second time.
+  let taproot: KeyPathSighashes | undefined;
+  const onDemand: KeyPathSighashes = (...input) => (taproot ??= keyPathSighashes(transaction, coins))(...input);
   for (const [index, { script, amountSat }] of coins.entries()) {
     const debug = `input ${index} of ${txid} (wtxid ${wtxid}), spending ${spends[index]}`;
-    if (isTaproot(script)) return { message: 'Taproot spends cannot be verified by the embedded chain', debug };
-    const error = verifyScript(script, flags, { transaction, index, amountSat, sighashes });
+    const error = verifyScript(script, flags, { transaction, index, amountSat, sighashes, keyPathSighashes: onDemand });
     if (error !== undefined) return { message: scriptErrorMessage(error), debug };
   }
   return undefined;
-}
-
-/**
- * Tells whether a script is a Taproot output. This chain cannot check spends of those but bitcoind can, so no block may
- * have any. Otherwise this chain could mine a block that bitcoind would refuse.
- */
-function isTaproot(script: Uint8Array): boolean {
-  const program = witnessProgram(script);
-  return program?.version === 1 && program.program.length === 32;
 }

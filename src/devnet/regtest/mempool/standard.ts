@@ -8,6 +8,7 @@ import {
   lastPush,
   witnessProgram,
 } from '../../../bitcoin/script/parse.ts';
+import { annexOf } from '../../../bitcoin/script/taproot.ts';
 import type { Coin } from '../consensus/coins.ts';
 import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
 import { countSigops, type ChainTransaction } from '../consensus/transaction.ts';
@@ -96,7 +97,10 @@ function isStandardOutput(script: Uint8Array): boolean {
 
 function isStandardWitness(script: Uint8Array, scriptSig: Uint8Array, witness: readonly Uint8Array[]): boolean {
   if (witness.length === 0) return true;
-  if (outputType(script) === 'anchor') return false;
+  const type = outputType(script);
+  if (type === 'anchor') return false;
+  // BIP 341 reserves the annex for later soft forks.
+  if (type === 'witness_v1_taproot') return annexOf(witness) === undefined;
   const spent = isPayToScriptHash(script) ? lastPush(scriptSig) : script;
   const program = spent && witnessProgram(spent);
   if (program === undefined) return false;

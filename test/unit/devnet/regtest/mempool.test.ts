@@ -296,14 +296,6 @@ describe('a transaction for the mempool', () => {
     expect(policy(Uint8Array.of(1, 1))).toEqual(stricter('Data push larger than necessary'));
   });
 
-  it('cannot spend taproot outputs, not even in a block, but may pay to them', () => {
-    const chain = TestChain.funded();
-    const coin = confirmed(chain, concat([Uint8Array.of(0x51, 32), other.publicKey.subarray(1)]));
-    const transaction = spendScript(coin, { witness: [new Uint8Array(64)] });
-    expect(chain.verdict(transaction)).toMatch(/Taproot spends cannot be verified/);
-    expect(chain.blockVerdict(transaction)).toMatch(/Taproot spends cannot be verified/);
-  });
-
   it('is kept once, whatever its witness', () => {
     const chain = TestChain.funded();
     const anyone = Uint8Array.of(opcodes.OP_DROP, opcodes.OP_1);
