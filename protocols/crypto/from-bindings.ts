@@ -1,9 +1,12 @@
 import { checked } from './checked.ts';
-import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
-/** Builds a `Secp256k1` from the native bindings of the `secp256k1` package. */
-export function fromBindings(bindings: typeof import('secp256k1')): Secp256k1 {
+/**
+ * Builds a `Secp256k1` from the native bindings of the `secp256k1` package. That package is built without the BIP 340
+ * module, so the first Schnorr signature calls `loadSchnorr` for another implementation.
+ */
+export function fromBindings(bindings: typeof import('secp256k1'), loadSchnorr: () => Secp256k1): Secp256k1 {
+  let schnorr: Secp256k1 | undefined;
   return checked('libsecp256k1', {
     isSecretKey: (bytes) => bindings.privateKeyVerify(bytes),
     isPublicKey: (bytes) => bindings.publicKeyVerify(bytes),
@@ -14,9 +17,9 @@ export function fromBindings(bindings: typeof import('secp256k1')): Secp256k1 {
     },
     verify: (signature, hash, publicKey) => bindings.ecdsaVerify(signature, hash, publicKey),
     recover: (signature, hash) => bindings.ecdsaRecover(signature.subarray(0, 64), Number(signature[64]), hash),
-    // Use noble for Schnorr signatures, since the `secp256k1` package is built without the BIP 340 module.
-    signSchnorr: noble.signSchnorr,
-    verifySchnorr: noble.verifySchnorr,
+    signSchnorr: (hash, secretKey) => (schnorr ??= loadSchnorr()).signSchnorr(hash, secretKey),
+    verifySchnorr: (signature, hash, publicKey) =>
+      (schnorr ??= loadSchnorr()).verifySchnorr(signature, hash, publicKey),
     ecdh: (publicKey, secretKey) => bindings.ecdh(publicKey, secretKey),
     addPoints: (points) => bindings.publicKeyCombine([...points]),
     multiplyPoint: (publicKey, scalar) => bindings.publicKeyTweakMul(publicKey, scalar),

@@ -27,7 +27,10 @@ function load<Package>(name: string, adapt: (loaded: Package) => Secp256k1): Sec
  * running in Node.js, or if the package has no prebuilt library for this platform. `verify` rejects high-S signatures,
  * whereas `recover` accepts them.
  */
-export const libsecp256k1: Secp256k1 | undefined = load('secp256k1/bindings.js', fromBindings);
+export const libsecp256k1: Secp256k1 | undefined = load(
+  'secp256k1/bindings.js',
+  (bindings: Parameters<typeof fromBindings>[0]) => fromBindings(bindings, () => loadWasm() ?? noble),
+);
 
 /**
  * Loads the WebAssembly build of libsecp256k1. Returns undefined if we are not running in Node.js, or if WebAssembly is

@@ -13,14 +13,24 @@ export interface Greeting {
   readonly version: number;
   /** True if the signer's owner has locked the node out. */
   readonly isLockedOut: boolean;
+  /**
+   * The public key and chain code of the signer's BIP86 account, 65 bytes. A signer without Taproot sends none, and a
+   * node without Taproot ignores it.
+   */
+  readonly taprootAccount?: Uint8Array;
 }
 
-export const encodeGreeting = (isLockedOut = false, version = LINK_VERSION): Uint8Array =>
-  Uint8Array.of(MARK, MARK, version >> 8, version & 0xff, Number(isLockedOut));
+export const encodeGreeting = (
+  isLockedOut = false,
+  version = LINK_VERSION,
+  taprootAccount: Uint8Array = new Uint8Array(),
+): Uint8Array => Uint8Array.of(MARK, MARK, version >> 8, version & 0xff, Number(isLockedOut), ...taprootAccount);
 
-export function decodeGreeting([first, second, high = 0, low = 0, isLockedOut]: Uint8Array): Greeting {
+export function decodeGreeting(message: Uint8Array): Greeting {
+  const [first, second, high = 0, low = 0, isLockedOut] = message;
   if (first !== MARK || second !== MARK) return { version: 1, isLockedOut: false };
-  return { version: (high << 8) | low, isLockedOut: isLockedOut === 1 };
+  const account = message.length >= 70 && { taprootAccount: message.slice(5, 70) };
+  return { version: (high << 8) | low, isLockedOut: isLockedOut === 1, ...account };
 }
 
 /** Says which side needs an upgrade, or returns undefined if the two understand each other. */

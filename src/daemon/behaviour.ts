@@ -16,6 +16,7 @@ const LIGHT_TO_SELF_DELAY = 1_008;
 export function behaviourOf(config: Config, { isLight = false } = {}) {
   const { followMinPpm, followMaxPpm } = config.policy;
   return {
+    addressType: config.wallet.addressType,
     towerMinGainSat: config.tower.minGainSat,
     channelPolicy: channelPolicy(config, isLight),
     fitsHtlcsToWallet: config.channel.maxAcceptedHtlcs === undefined,

@@ -7,6 +7,7 @@ import type { Chain } from '../bitcoin/chain/chain.ts';
 import type { ColdWallet } from '../bitcoin/cold/cold-addresses.ts';
 import type { Signer } from '../bitcoin/keys/signer-api.ts';
 import type { ScriptVerifier } from '../bitcoin/script/verifier.ts';
+import type { AddressType } from '../bitcoin/wallet/address-book.ts';
 import type { Logger } from '../common/logging.ts';
 import type { Clock, RandomBytes } from '../common/runtime/clock.ts';
 import type { Database } from '../common/storage/database.ts';
@@ -130,6 +131,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly announcerTimes?: Partial<AnnouncerTimes>;
   /** The wallet's gap limit, which also applies to a restore. Simulations use a small value to save time. */
   readonly addressGap?: number;
+  /** The type of the wallet's new addresses and of its change (default: P2WPKH). */
+  readonly addressType?: AddressType;
   /** The file of the channel backup. Without it no backup is kept. */
   readonly backupFile?: BackupFile;
   /** Describes the corruption, if the database had to be rebuilt before this start. */

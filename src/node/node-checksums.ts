@@ -44,7 +44,7 @@ const CORE_CHECKSUMS: ChecksumRules = {
   ...allRows('doubted_channels', 'contributions', 'forwarding_policies', 'older_fees', 'balance_steps'),
   ...allRows('peers', 'peers_named', 'found_copies', 'goods'),
   ...allRows('towers', 'tower_sessions', 'tower_session_channels', 'tower_cursors', 'tower_gaps'),
-  ...allRows('signer_requests', 'signer_points'),
+  ...allRows('signer_requests', 'signer_points', 'signer_taproot'),
   streams: { columns: ['channel_index', 'role', 'channel', 'ended', 'token'] },
 };
 

@@ -4,9 +4,9 @@ import type { Addition, Construction, Output, SpentOutput } from '../../interact
 import type { InteractiveState } from '../../interactive/interactive.machine.ts';
 import type { AnnouncementSignatures, CommitmentSignatures, Confirmation, Funding } from '../data.ts';
 
-/** A wallet UTXO that we contribute. The signer derives its key from `path` (BIP 84). */
+/** A wallet UTXO that we contribute. The signer derives its key from `path` (BIP 84, or BIP 86 for Taproot). */
 export interface OwnInput extends SpentOutput {
-  readonly path: { readonly chain: 0 | 1; readonly index: number };
+  readonly path: { readonly chain: 0 | 1; readonly index: number; readonly isTaproot?: true | undefined };
 }
 
 /**
@@ -84,6 +84,11 @@ export interface Splice {
   readonly funding: Funding;
   /** The transaction without witnesses. */
   readonly transaction: Uint8Array;
+  /**
+   * The output that each input spends, including the peer's and the shared one. Present only if we contribute a Taproot
+   * input, whose signature covers them all (BIP 341, "Common signature message").
+   */
+  readonly spentOutputs?: readonly Output[] | undefined;
   readonly isInitiator: boolean;
   readonly feeratePerKw: number;
   /** The total fee, paid by both sides together. */

@@ -199,13 +199,17 @@ function commitToSplice({ data, htlcs }: ChannelContext): Step {
   const { remoteFundingPubkey, data: built } = constructionOf(data);
   const transaction = unsignedTransaction(built);
   const outputIndex = built.outputs.findIndex(({ script }) => equals(script, built.sharedOutput.script));
+  const { contribution } = data.spliceRequest ?? NO_PART;
   const splice: Splice = {
     funding: { txid: transaction.getHash(), outputIndex },
     transaction: transaction.toBuffer(),
+    ...(contribution.inputs.some(({ path }) => path.isTaproot) && {
+      spentOutputs: built.inputs.map(({ amountSat, script }) => ({ amountSat, script })),
+    }),
     isInitiator: built.isInitiator,
     feeratePerKw: built.feeratePerKw,
     feeSat: totalSat(built.inputs) - totalSat(built.outputs),
-    contribution: (data.spliceRequest ?? NO_PART).contribution,
+    contribution,
     remoteContributionSat: built.remoteContributionSat,
     remoteFundingPubkey,
     signsFirst: signsFirst(data, built),

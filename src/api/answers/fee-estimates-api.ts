@@ -100,7 +100,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
       // The wallet chooses the same UTXOs as for a channel that takes as much from it.
       return rehearsed(() => {
         const outputs = [{ script: FUNDING_SCRIPT, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feerate) }];
-        wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE, choice });
+        wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE, choice, isInteractive: true });
         return { feeSat, amountSat, ...chosen };
       });
     }

@@ -25,6 +25,7 @@ export function walletApi(
 ): Pick<
   NodeApi,
   | 'newaddress'
+  | 'descriptors'
   | 'balance'
   | 'utxos'
   | 'freezeutxo'
@@ -54,14 +55,15 @@ export function walletApi(
   };
 
   return {
-    newaddress: async () => {
-      const { address, isReused } = node.wallet.newAddress();
+    newaddress: async ({ type }) => {
+      const { address, isReused } = node.wallet.newAddress(type);
       return {
         address,
         ...(isReused && { reused: true }),
         ...(node.remoteSigner && { addressWarning: ADDRESS_WARNING }),
       };
     },
+    descriptors: async () => ({ descriptors: node.wallet.descriptors() }),
     balance: async ({ risk }) => ({
       onchain: onchainBalance(node),
       channels: channelBalances(node),

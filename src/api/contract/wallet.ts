@@ -118,6 +118,8 @@ const warning = z.string().optional().meta({
     'Present if the chain backend has not accepted the transaction yet; the node rebroadcasts it with each block',
 });
 
+export const addressType = z.enum(['p2wpkh', 'p2tr'], { error: 'expected p2wpkh (native segwit) or p2tr (Taproot)' });
+
 export const walletMethods = {
   newaddress: method({
     summary: 'Create a new on-chain address to receive bitcoin',
@@ -127,14 +129,46 @@ export const walletMethods = {
       "on the signer's machine instead.",
     http: { method: 'POST', path: '/v1/wallet/addresses', onlyReads: false, needsChain: true },
     needs: 'all',
-    input: z.strictObject({}),
+    input: z.strictObject({
+      type: addressType.optional().meta({
+        description: 'p2wpkh (native segwit) or p2tr (Taproot); the default is the setting wallet.address_type',
+      }),
+    }),
     output: z.object({
       address: z.string(),
       reused: z.boolean().optional().meta({ description: 'Present if the node has given this address out before' }),
       addressWarning,
     }),
-    cli: { args: [], qr: 'address', example: 'runnel newaddress' },
+    cli: { args: ['type'], qr: 'address', example: 'runnel newaddress p2tr' },
     example: { input: {}, output: { address: ADDRESS } },
+  }),
+  descriptors: method({
+    summary: 'Show the watch-only descriptors of the on-chain wallet',
+    description:
+      'With these descriptors, another wallet can watch all addresses of the node, but cannot spend from them. They ' +
+      'do not cover the funds in channels.',
+    http: { method: 'GET', path: '/v1/wallet/descriptors' },
+    needs: 'all',
+    input: z.strictObject({}),
+    output: z.object({
+      descriptors: z.array(
+        z.object({
+          descriptor: z.string().meta({ description: 'With its checksum (BIP 380)' }),
+          type: addressType,
+          isChange: z.boolean(),
+          nextIndex: z.int().meta({ description: 'Index of the next address: watch at least this many' }),
+        }),
+      ),
+    }),
+    cli: { args: [], example: 'runnel descriptors' },
+    example: {
+      input: {},
+      output: {
+        descriptors: [
+          { descriptor: 'tr([73c5da0a/86h/0h/0h]xpub6BgB…/0/*)#se42yddx', type: 'p2tr', isChange: false, nextIndex: 2 },
+        ],
+      },
+    },
   }),
   balance: method({
     summary: 'Show the balances of the wallet and the channels, and the money at risk',

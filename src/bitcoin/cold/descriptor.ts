@@ -1,10 +1,11 @@
 /** Parses the watch-only output descriptor of the cold wallet (BIP 380, 382, 383, 386 and 389). */
 import { createBase58check } from '@scure/base';
-import { crypto, opcodes, script } from 'bitcoinjs-lib';
+import { opcodes, script } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
 import { p2wpkh, p2wsh } from '../../../machines/commitment/scripts.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { p2tr, taprootOutputKey } from '../../../protocols/crypto/taproot.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { pastedWord } from '../../common/input/clean.ts';
 import { descriptorIn } from '../../common/input/descriptor-text.ts';
@@ -67,7 +68,7 @@ export function parseDescriptor(given: string, chainName: string): Descriptor {
       const publicKeys = branches.map((branch) => branch.child(index).publicKey);
       if (type === undefined) return multisig(needed, order === 'multi' ? publicKeys : publicKeys.toSorted(compare));
       const [publicKey = new Uint8Array()] = publicKeys;
-      return type === 'tr' ? taproot(publicKey) : p2wpkh(publicKey);
+      return type === 'tr' ? p2tr(taprootOutputKey(publicKey)) : p2wpkh(publicKey);
     },
   };
 }
@@ -141,19 +142,12 @@ function multisig(needed: number, publicKeys: readonly Uint8Array[]): Uint8Array
   return p2wsh(script.compile([encode(needed), ...publicKeys, encode(publicKeys.length), opcodes.OP_CHECKMULTISIG]));
 }
 
-/** Returns the P2TR script for a key. BIP 86, "Address derivation": the output key commits to having no script path. */
-function taproot(publicKey: Uint8Array): Uint8Array {
-  const internal = publicKey.subarray(1);
-  const tweak = secp256k1.publicKey(crypto.taggedHash('TapTweak', internal));
-  return Uint8Array.of(0x51, 32, ...secp256k1.addPoints([Uint8Array.of(2, ...internal), tweak]).subarray(1));
-}
-
 const CHARACTERS = '0123456789()[],\'/*abcdefgh@:$%{}IJKLMNOPQRSTUVWXYZ&+-.;<=>?!^_|~ijklmnopqrstuvwxyzABCDEFGH`#"\\ ';
 const CHECKSUM_CHARACTERS = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
 const GENERATOR = [0xf5dee51989n, 0xa9fdca3312n, 0x1bab10e32dn, 0x3706b1677an, 0x644d626ffdn];
 
 /** BIP 380, "Checksum". */
-function checksumOf(text: string): string {
+export function checksumOf(text: string): string {
   const symbols: number[] = [];
   for (let at = 0; at < text.length; at += 3) {
     const places = Array.from(text.slice(at, at + 3), (character) => CHARACTERS.indexOf(character));

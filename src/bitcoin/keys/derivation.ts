@@ -5,6 +5,7 @@ import { ExtendedKey } from './extended-key.ts';
  * Derives every key from the seed (BIP32). All steps are hardened except the last two of an address.
  *
  *     m/84'/coin'/0'/chain/index     on-chain addresses (BIP84; chain 0 receives, 1 is change)
+ *     m/86'/coin'/0'/chain/index     Taproot addresses (BIP86)
  *     m/9735'/coin'/0'               the node key
  *     m/9735'/coin'/1'/channel'/k'   a channel's keys, k as in CHANNEL_KEYS (BOLT 3, "Key Derivation")
  *     m/9735'/coin'/2'               the key that encrypts backups of the channels
@@ -68,6 +69,10 @@ export interface KeyTree {
   streamSecrets(channelIndex: number): StreamSecrets;
   /** Account 0 of BIP84, from which addresses are derived by chain and index. */
   readonly account: ExtendedKey;
+  /** Account 0 of BIP86. */
+  readonly taprootAccount: ExtendedKey;
+  /** Returns the fingerprints that a descriptor of one of the two accounts needs. */
+  fingerprints(isTaproot: boolean): { readonly master: Uint8Array; readonly parent: Uint8Array };
   /** Returns the secrets of a channel. `channelIndex` is from 0 to 2^31-1. */
   channelSecrets(channelIndex: number): ChannelSecrets;
 }
@@ -79,6 +84,7 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   const lightning = master.hardened(LIGHTNING_PURPOSE).hardened(coin);
   const channels = lightning.hardened(CHANNEL_BRANCH);
   const streams = lightning.hardened(STREAM_BRANCH);
+  const parentOfAccount = (isTaproot: boolean): ExtendedKey => master.hardened(isTaproot ? 86 : 84).hardened(coin);
   return {
     nodeKey: lightning.hardened(NODE_BRANCH).secretKey,
     backupKey: lightning.hardened(BACKUP_BRANCH).secretKey,
@@ -94,7 +100,9 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
       refund: streams.hardened(STREAM_KEYS.refund).hardened(channelIndex).secretKey,
       payer: streams.hardened(STREAM_KEYS.payer).hardened(channelIndex).secretKey,
     }),
-    account: master.hardened(84).hardened(coin).hardened(0),
+    account: parentOfAccount(false).hardened(0),
+    taprootAccount: parentOfAccount(true).hardened(0),
+    fingerprints: (isTaproot) => ({ master: master.fingerprint, parent: parentOfAccount(isTaproot).fingerprint }),
     channelSecrets(channelIndex) {
       const channel = channels.hardened(channelIndex);
       const secret = (name: keyof typeof CHANNEL_KEYS): Uint8Array => channel.hardened(CHANNEL_KEYS[name]).secretKey;

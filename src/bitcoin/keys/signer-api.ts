@@ -5,12 +5,13 @@
  * 2. [checked] The signer reveals the secret of a commitment only after that commitment has been replaced.
  * 3. The only secrets that leave the signer are per-commitment secrets and the keys listed in the comment on
  *    `NodeSigner.libp2pPrivateKey`.
- * 4. Every key derives from the seed, and the ECDSA signatures of a channel are deterministic. After a restart, the
- *    node therefore reproduces exactly the same messages.
+ * 4. Every key derives from the seed, and the signatures of a channel and of the wallet are deterministic. After a
+ *    restart, the node therefore reproduces exactly the same messages.
  * 5. When the wallet signs a funding transaction or a withdrawal, it reserves the UTXOs, so that no other payment can
  *    select them. The wallet records the transaction before it is broadcast.
  */
 import type { Basepoints } from '../../../machines/commitment/keys.ts';
+import type { ExtendedPublicKey } from './extended-key.ts';
 
 /**
  * Gives the rest of the node public keys and signatures, but no secret keys. Hashes are 32 bytes, public keys are 33
@@ -237,17 +238,32 @@ export interface OfferSigner {
   sign(hash: Uint8Array, key: OfferKey): Uint8Array;
 }
 
-/** Identifies a key in BIP84 account 0. Chain 0 is for receiving addresses, and chain 1 is for change. */
-export interface AddressPath {
+/** Identifies a chain of addresses in account 0. Chain 0 is for receiving addresses, and chain 1 is for change. */
+export interface AddressChain {
   readonly chain: 0 | 1;
+  /** Present for the account of BIP86 (P2TR), and absent for that of BIP84 (P2WPKH). */
+  readonly isTaproot?: true | undefined;
+}
+
+export interface AddressPath extends AddressChain {
   readonly index: number;
+}
+
+/** The public half of an account. */
+export interface WalletAccount {
+  readonly key: ExtendedPublicKey;
+  /** The fingerprints of the master key and of the account's parent. A node with a validating signer has neither. */
+  readonly fingerprints?: { readonly master: Uint8Array; readonly parent: Uint8Array };
 }
 
 /** Signs with the on-chain wallet's keys. */
 export interface OnchainSigner {
   /** See `Signer.isRemote`. */
   readonly isRemote?: true;
+  /** The Taproot account is undefined until a validating signer has sent it. No Taproot path may be used before. */
+  account(isTaproot: boolean): WalletAccount | undefined;
+  /** Returns the key that the address pays. For Taproot, this is the tweaked output key. */
   publicKey(path: AddressPath): Uint8Array;
-  /** Signs the BIP 143 hash of an input (SIGHASH_ALL) with the key at `path`. */
+  /** Signs an input's hash with the key at `path`: by ECDSA (BIP 143), or for Taproot by Schnorr (BIP 341). */
   signInput(sighash: Uint8Array, path: AddressPath): { readonly signature: Uint8Array; readonly publicKey: Uint8Array };
 }

@@ -2,10 +2,10 @@ import { fromString } from 'uint8arrays/from-string';
 import { derivePrivateKey } from '../../../machines/commitment/keys.ts';
 import { hmacSha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { taprootSecretKey } from '../../../protocols/crypto/taproot.ts';
 import { backupCipher } from './backup-cipher.ts';
 import { SeedChannelSigner } from './channel-signer.ts';
 import { keyTree, type KeyTree } from './derivation.ts';
-import type { ExtendedKey } from './extended-key.ts';
 import { offerSigner } from './offer-signer.ts';
 import { messageHash } from './signed-message.ts';
 import type { AddressPath, NodeSigner, OnchainSigner, Signer, StreamSigner } from './signer-api.ts';
@@ -33,7 +33,7 @@ export function createSigner(seed: Uint8Array, network: string, nodeKey?: Uint8A
   const tree = { ...keyTree(seed, network === 'main'), ...(nodeKey && { nodeKey }) };
   return {
     ...hotSigner(tree),
-    onchain: onchainSigner(tree.account),
+    onchain: onchainSigner(tree),
     streams: streamSigner(tree),
     channel: (channelIndex) => new SeedChannelSigner(channelIndex, tree.channelSecrets(channelIndex)),
   };
@@ -66,14 +66,23 @@ function nodeSigner({ nodeKey, onionServiceKey }: HotKeys): NodeSigner {
   };
 }
 
-function onchainSigner(account: ExtendedKey): OnchainSigner {
+function onchainSigner({ account, taprootAccount, fingerprints }: KeyTree): OnchainSigner {
   const chains = [account.child(0), account.child(1)] as const;
-  const secretAt = ({ chain, index }: AddressPath): Uint8Array => chains[chain].child(index).secretKey;
+  const taprootChains = [taprootAccount.child(0), taprootAccount.child(1)] as const;
+  const secretAt = ({ chain, index, isTaproot }: AddressPath): Uint8Array =>
+    isTaproot ? taprootSecretKey(taprootChains[chain].child(index).secretKey) : chains[chain].child(index).secretKey;
   return {
+    account: (isTaproot) => ({
+      key: (isTaproot ? taprootAccount : account).publicHalf,
+      get fingerprints() {
+        return fingerprints(isTaproot);
+      },
+    }),
     publicKey: (path) => secp256k1.publicKey(secretAt(path)),
     signInput(sighash, path) {
       const secret = secretAt(path);
-      return { signature: secp256k1.sign(sighash, secret), publicKey: secp256k1.publicKey(secret) };
+      const signature = path.isTaproot ? secp256k1.signSchnorr(sighash, secret) : secp256k1.sign(sighash, secret);
+      return { signature, publicKey: secp256k1.publicKey(secret) };
     },
   };
 }

@@ -70,7 +70,7 @@ export interface Moment {
   readonly estimates: FeeEstimates;
 }
 
-/** The weight of a P2WPKH input. */
+/** The weight of a P2WPKH input. A Taproot input weighs less. */
 export const FEE_INPUT_WEIGHT = 272;
 /** The weight of an HTLC-success transaction with one fee input and a change output. */
 const HTLC_TRANSACTION_WEIGHT = 1_102;

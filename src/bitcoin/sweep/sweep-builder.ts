@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
+import { scriptPubkeyOf } from '../../../machines/commitment/scripts.ts';
 import {
   claimInputWeight,
   claimLockTime,
@@ -15,7 +16,7 @@ import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
-import { dustLimit } from '../wallet/coin-selection.ts';
+import { dustLimit, type Payment } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import type { ClaimSigner } from './claim-signer.ts';
@@ -27,7 +28,7 @@ import { keptFunds, type KeptFunds } from './kept-funds.ts';
 import { checkKeptFunds } from './spending-rules.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
-import { walletInputsOf, type Sweep } from './sweep.ts';
+import { walletInputsOf, type ChannelClaim, type Sweep } from './sweep.ts';
 
 /** Bitcoin nodes round a transaction's size up to whole virtual bytes, which adds at most this much weight. */
 const ROUNDING_WEIGHT = 3;
@@ -84,7 +85,7 @@ export class SweepBuilder {
       const signature = this.#options.sign(channelIndex, claim, sighash);
       built.transaction.setWitness(index, claimWitness(claim, signature));
     }
-    if (job.isFunded) this.#wallet.signInputs(built.transaction);
+    if (job.isFunded) this.#wallet.signInputs(built.transaction, job.claims.map(spentOutputOf));
     return built;
   }
 
@@ -173,6 +174,11 @@ export class SweepBuilder {
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }
 }
+
+const spentOutputOf = ({ claim }: ChannelClaim): Payment => ({
+  amountSat: claim.amountSat,
+  script: scriptPubkeyOf(claim.witnessScript),
+});
 
 /** Returns a function that gives the minimum fee for replacing `replaced` with a transaction of a given weight. */
 function minRbfFee(replaced: Sweep | undefined): (weight: number) => Sat {

@@ -124,9 +124,10 @@ export interface SweepWallet {
   /** Returns the height at which a double spend of this transaction's inputs confirmed, if any. */
   conflictHeight(txid: DisplayTxid): number | undefined;
   /**
-   * Adds the witnesses of the wallet's own inputs (P2WPKH, SIGHASH_ALL) to a transaction that is otherwise complete.
+   * Adds the witnesses of the wallet's own inputs to a transaction that is otherwise complete. `foreign[i]` is the
+   * output that input `i` spends, if that is not the wallet's: a Taproot signature covers all of them.
    */
-  signInputs(transaction: Transaction): void;
+  signInputs(transaction: Transaction, foreign?: readonly Payment[]): void;
   /**
    * Records a transaction that is about to be broadcast. Its inputs are marked as spent. Any outputs that pay the
    * wallet become unconfirmed UTXOs. Idempotent.

@@ -1,9 +1,12 @@
 import type { Network } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { p2wpkh } from '../../../machines/commitment/scripts.ts';
-import type { AddressPath, OnchainSigner } from '../keys/signer-api.ts';
+import { isP2tr, p2tr } from '../../../protocols/crypto/taproot.ts';
+import type { AddressChain, AddressPath, OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressStore } from './address-store.ts';
 import { segwitAddress } from './address.ts';
+import { descriptorOf } from './descriptors.ts';
+import { WalletError } from './errors.ts';
 import {
   gapOfChain,
   gapToFind,
@@ -12,12 +15,13 @@ import {
   SETTLED_CONFIRMATIONS,
   type IndexRange,
 } from './restore-reach.ts';
+import { chainColumn, CHAINS } from './wallet-rows.ts';
 
 /** An address of the wallet and its output script. */
 export interface WalletAddress {
   readonly address: string;
   readonly script: Uint8Array;
-  /** The address's index on its BIP84 chain. */
+  /** The address's index on its chain. */
   readonly index: number;
   /**
    * Set if this address was already given out earlier. We reuse an address when a fresh address would lie beyond the
@@ -26,24 +30,29 @@ export interface WalletAddress {
   readonly isReused?: true;
 }
 
-/**
- * Tracks which of the wallet's P2WPKH addresses were given out, and which are watched for payments. Here, `chain` means
- * a BIP84 derivation chain: 0 for receiving, 1 for change.
- */
+export type AddressType = 'p2wpkh' | 'p2tr';
+
+/** The watch-only descriptor of one chain of addresses. */
+export interface WalletDescriptor {
+  readonly descriptor: string;
+  readonly type: AddressType;
+  readonly isChange: boolean;
+  /** The wallet has given out or been paid at no address from this index on. */
+  readonly nextIndex: number;
+}
+
+/** Tracks which of the wallet's addresses were given out, and which are watched for payments. */
 export class AddressBook {
   readonly #store: AddressStore;
   readonly #signer: OnchainSigner;
   readonly #network: Network;
   readonly #gapLimit: number;
   /**
-   * The range of address indexes that are safe to give out, for each BIP84 chain. An address is safe if a restore from
-   * the seed would find payments to it. We cache the ranges because computing them requires a scan of all received
+   * The range of address indexes that are safe to give out, by `chainColumn`. An address is safe if a restore from the
+   * seed would find payments to it. We cache the ranges because computing them requires a scan of all received
    * payments.
    */
-  readonly #safe: [IndexRange, IndexRange] = [
-    safeRange([], gapOfChain(0, RESTORE_GAP)),
-    safeRange([], gapOfChain(1, RESTORE_GAP)),
-  ];
+  readonly #safe = new Map<number, IndexRange>();
 
   /** `gapLimit` is the number of addresses that we watch beyond the last used address (BIP44). */
   constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
@@ -53,27 +62,38 @@ export class AddressBook {
     this.#gapLimit = gapLimit;
   }
 
+  /** False only until a validating signer has sent its Taproot account. */
+  get hasTaproot(): boolean {
+    return !this.#signer.isRemote || this.#signer.account(true) !== undefined;
+  }
+
   /**
-   * Returns the next fresh address on `chain`, and marks it as given out. A restore from the seed would miss any
+   * Returns the next fresh address of a chain, and marks it as given out. A restore from the seed would miss any
    * address beyond the gap limit. If no fresh address is safely within that limit, we reuse an earlier, still unpaid
    * address.
    */
-  next(chain: 0 | 1): WalletAddress {
-    const index = this.#store.nextIndex(chain);
-    if (index >= this.#safe[chain].end)
-      this.#safe[chain] = safeRange(
-        this.#store.paidIndexes(chain, SETTLED_CONFIRMATIONS),
-        gapOfChain(chain, RESTORE_GAP),
+  next(number: 0 | 1, type: AddressType = 'p2wpkh'): WalletAddress {
+    if (type === 'p2tr' && !this.hasTaproot)
+      throw new WalletError(
+        'invalid_address',
+        "the node's signer has sent no Taproot key yet: upgrade and start the signer, or ask for a p2wpkh address",
       );
-    if (index >= this.#safe[chain].end) return this.#reuse(chain);
-    this.#giveOut({ chain, index });
-    return this.#at({ chain, index });
+    const chain: AddressChain = { chain: number, ...(type === 'p2tr' && { isTaproot: true }) };
+    const [index, gap] = [this.#store.nextIndex(chain), gapOfChain(number, RESTORE_GAP)];
+    let safe = this.#safe.get(chainColumn(chain)) ?? safeRange([], gap);
+    if (index >= safe.end) safe = safeRange(this.#store.paidIndexes(chain, SETTLED_CONFIRMATIONS), gap);
+    this.#safe.set(chainColumn(chain), safe);
+    if (index >= safe.end) return this.#reuse(chain, safe);
+    this.#giveOut({ ...chain, index });
+    return this.#at({ ...chain, index });
   }
 
   /**
    * Returns the change address that receives our funds from closed channels. We keep returning the same address until a
    * payment to it confirms. If every RBF attempt took a fresh address, the replaced attempts would leave a gap of
    * unused addresses. A restore from the seed could then miss the funds beyond that gap.
+   *
+   * The address is always P2WPKH: its output is the cheapest, and the fee reserve and watchtowers count on that weight.
    */
   payout(): WalletAddress {
     const index = this.#store.payoutIndex();
@@ -84,19 +104,13 @@ export class AddressBook {
   }
 
   /** Marks an address as used by a transaction. Returns true if this extends the set of watched addresses. */
-  markUsed({ chain, index }: AddressPath): boolean {
-    return index >= this.#store.nextIndex(chain) && this.#giveOut({ chain, index });
+  markUsed(path: AddressPath): boolean {
+    return path.index >= this.#store.nextIndex(path) && this.#giveOut(path);
   }
 
-  /**
-   * Starts watching the addresses up to index `nextIndex` plus the gap limit. Returns true if this adds any addresses.
-   */
-  watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
-    const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(chain, this.#store.restoreGap()));
-    const watched = this.#store.watchedCount(chain);
-    for (let index = watched; index < wanted; index++)
-      this.#store.watch(this.#derive({ chain, index }), { chain, index });
-    return watched < wanted;
+  /** Starts watching the addresses of all chains, up to the gap limit. */
+  watchGaps(): void {
+    for (const chain of this.#chains) this.#watchGap(chain, this.#store.nextIndex(chain));
   }
 
   /**
@@ -105,7 +119,7 @@ export class AddressBook {
    */
   watchForRestore(gap: number): void {
     this.#store.widenRestoreGap(gap);
-    for (const chain of [0, 1] as const) this.watchGap(chain);
+    this.watchGaps();
   }
 
   /**
@@ -113,9 +127,24 @@ export class AddressBook {
    * address that we have given out. Returns undefined if the default, `RESTORE_GAP`, is enough.
    */
   widerGapNeeded(): number | undefined {
-    const last = this.#store.nextIndex(0) - 1;
-    const gap = last < RESTORE_GAP ? 0 : gapToFind([...this.#store.paidIndexes(0, 1), last]);
-    return gap > RESTORE_GAP ? gap : undefined;
+    const gaps = CHAINS.filter(({ chain }) => chain === 0).map((chain) => {
+      const last = this.#store.nextIndex(chain) - 1;
+      return last < RESTORE_GAP ? 0 : gapToFind([...this.#store.paidIndexes(chain, 1), last]);
+    });
+    return Math.max(...gaps) > RESTORE_GAP ? Math.max(...gaps) : undefined;
+  }
+
+  descriptors(): WalletDescriptor[] {
+    return CHAINS.flatMap((chain) => {
+      const account = this.#signer.account(chain.isTaproot === true);
+      if (account === undefined) return [];
+      return {
+        descriptor: descriptorOf(chain, account, this.#network),
+        type: chain.isTaproot ? 'p2tr' : 'p2wpkh',
+        isChange: chain.chain === 1,
+        nextIndex: this.#store.nextIndex(chain),
+      };
+    });
   }
 
   watched(): Uint8Array[] {
@@ -123,8 +152,8 @@ export class AddressBook {
   }
 
   pathOf(script: Uint8Array): AddressPath | undefined {
-    // All our scripts are P2WPKH, so most outputs in a block need no lookup.
-    return script.length === 22 && script[0] === 0 ? this.#store.pathOf(script) : undefined;
+    // The other outputs in a block need no lookup.
+    return (script.length === 22 && script[0] === 0) || isP2tr(script) ? this.#store.pathOf(script) : undefined;
   }
 
   /** Like `pathOf`, but checks the path against the seed. A UTXO that is stored with a damaged path cannot be spent. */
@@ -132,9 +161,12 @@ export class AddressBook {
     const stored = this.pathOf(script);
     const isRight = (path: AddressPath): boolean => equals(this.#derive(path), script);
     if (stored === undefined) return undefined;
-    const isValid = [0, 1].includes(stored.chain) && stored.index >= 0 && stored.index < 2 ** 31;
+    const isValid =
+      this.#chains.some((chain) => chainColumn(chain) === chainColumn(stored)) &&
+      stored.index >= 0 &&
+      stored.index < 2 ** 31;
     if (isValid && isRight(stored)) return stored;
-    const paths = [...this.watched().keys()].flatMap((index) => ([0, 1] as const).map((chain) => ({ chain, index })));
+    const paths = [...this.watched().keys()].flatMap((index) => this.#chains.map((chain) => ({ ...chain, index })));
     const path = paths.find(isRight) ?? stored;
     this.#store.ensureWatched(script, path);
     return path;
@@ -148,23 +180,38 @@ export class AddressBook {
     return segwitAddress(script, this.#network);
   }
 
+  get #chains(): AddressChain[] {
+    return CHAINS.filter(({ isTaproot }) => !isTaproot || this.hasTaproot);
+  }
+
+  /** Watches the addresses up to index `nextIndex` plus the gap limit. Returns true if this adds any addresses. */
+  #watchGap({ chain: number, isTaproot }: AddressChain, nextIndex: number): boolean {
+    const chain = { chain: number, ...(isTaproot && { isTaproot }) };
+    const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(number, this.#store.restoreGap(chain)));
+    const watched = this.#store.watchedCount(chain);
+    for (let index = watched; index < wanted; index++) {
+      const path = { ...chain, index };
+      this.#store.watch(this.#derive(path), path);
+    }
+    return watched < wanted;
+  }
+
   /** Marks all addresses up to this index as used. Returns true if this extends the set of watched addresses. */
-  #giveOut({ chain, index }: AddressPath): boolean {
-    this.#store.setNextIndex(chain, index + 1);
-    return this.watchGap(chain, index + 1);
+  #giveOut(path: AddressPath): boolean {
+    this.#store.setNextIndex(path, path.index + 1);
+    return this.#watchGap(path, path.index + 1);
   }
 
   /**
    * Picks an address to give out again. The candidates are the addresses that a restore from the seed would still find
    * within its gap limit. We take them in round-robin order, to maximize the time between two uses of the same address.
    */
-  #reuse(chain: 0 | 1): WalletAddress {
-    const { first, end } = this.#safe[chain];
+  #reuse(chain: AddressChain, { first, end }: IndexRange): WalletAddress {
     let index = this.#store.reusedIndex(chain);
     if (index < first || index >= end) index = first;
-    while (index < end - 1 && this.#store.isPaid({ chain, index })) index++;
+    while (index < end - 1 && this.#store.isPaid({ ...chain, index })) index++;
     this.#store.setReusedIndex(chain, index + 1);
-    return { isReused: true, ...this.#at({ chain, index }) };
+    return { isReused: true, ...this.#at({ ...chain, index }) };
   }
 
   /** Derives an address that is to be given out from the seed, since funds sent to a damaged script would be lost. */
@@ -175,6 +222,6 @@ export class AddressBook {
   }
 
   #derive(path: AddressPath): Uint8Array {
-    return p2wpkh(this.#signer.publicKey(path));
+    return (path.isTaproot ? p2tr : p2wpkh)(this.#signer.publicKey(path));
   }
 }

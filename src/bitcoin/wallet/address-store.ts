@@ -2,14 +2,16 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { reportDamage } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { plainRows } from '../../common/storage/row-reader.ts';
-import type { AddressPath } from '../keys/signer-api.ts';
+import type { AddressChain, AddressPath } from '../keys/signer-api.ts';
+import { chainColumn, CHAINS, pathOfRow } from './wallet-rows.ts';
 
-const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
-const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
+const suffixOf = ({ isTaproot }: AddressChain): string => (isTaproot ? '_taproot' : '');
+const columnOf = (name: 'next' | 'reused', chain: AddressChain): string =>
+  `${name}_${chain.chain === 0 ? 'receive' : 'change'}${suffixOf(chain)}`;
 
 interface ScriptRow {
   readonly script: Uint8Array;
-  readonly chain: 0 | 1;
+  readonly chain: number;
   readonly address_index: number;
 }
 
@@ -22,78 +24,84 @@ export class AddressStore {
    * which does no harm: they come from the seed.
    */
   readonly #paths = new Map<string, AddressPath>();
-  readonly #scripts = [new Map<number, Uint8Array>(), new Map<number, Uint8Array>()] as const;
+  readonly #scripts = new Map(CHAINS.map((chain) => [chainColumn(chain), new Map<number, Uint8Array>()]));
 
   /** The database must already contain the wallet's tables, which `WalletStore` creates. */
   constructor(database: Database) {
     this.#database = database;
     const rows = database.all<ScriptRow>('SELECT * FROM wallet_scripts ORDER BY chain, address_index');
-    for (const { script, chain, address_index: index } of rows) this.#remember(script, { chain, index });
+    for (const row of rows) this.#remember(row.script, pathOfRow(row));
   }
 
-  /** Returns the index of the next address to give out on `chain` (0 for receiving addresses, 1 for change). */
-  nextIndex(chain: 0 | 1): number {
-    return this.#state(NEXT_COLUMN[chain]) ?? 0;
+  /** Returns the index of the next address to give out on `chain`. */
+  nextIndex(chain: AddressChain): number {
+    return this.#state(columnOf('next', chain)) ?? 0;
   }
 
-  setNextIndex(chain: 0 | 1, index: number): void {
-    this.#database.run(`UPDATE wallet_state SET ${NEXT_COLUMN[chain]} = ?`, index);
+  setNextIndex(chain: AddressChain, index: number): void {
+    this.#database.run(`UPDATE wallet_state SET ${columnOf('next', chain)} = ?`, index);
   }
 
   /** Returns the index at which the next search for a reusable address starts. */
-  reusedIndex(chain: 0 | 1): number {
-    return this.#state(REUSED_COLUMN[chain]) ?? 0;
+  reusedIndex(chain: AddressChain): number {
+    return this.#state(columnOf('reused', chain)) ?? 0;
   }
 
-  setReusedIndex(chain: 0 | 1, index: number): void {
-    this.#database.run(`UPDATE wallet_state SET ${REUSED_COLUMN[chain]} = ?`, index);
+  setReusedIndex(chain: AddressChain, index: number): void {
+    this.#database.run(`UPDATE wallet_state SET ${columnOf('reused', chain)} = ?`, index);
   }
 
   /** Returns the largest gap limit ever used to restore this wallet, or 0 if it was never restored. */
-  restoreGap(): number {
-    return this.#database.get<{ gap: number }>('SELECT restore_gap AS gap FROM wallet_state')?.gap ?? 0;
+  restoreGap(chain: AddressChain): number {
+    return (
+      this.#database.get<{ gap: number }>(`SELECT restore_gap${suffixOf(chain)} AS gap FROM wallet_state`)?.gap ?? 0
+    );
   }
 
   widenRestoreGap(gap: number): void {
-    this.#database.run('UPDATE wallet_state SET restore_gap = MAX(restore_gap, ?)', gap);
+    this.#database.run(
+      'UPDATE wallet_state SET restore_gap = MAX(restore_gap, ?), restore_gap_taproot = MAX(restore_gap_taproot, ?)',
+      gap,
+      gap,
+    );
   }
 
   /**
    * Returns the address index of each payment received on `chain`, in block order. Skips payments with fewer than the
    * given number of `confirmations`.
    */
-  paidIndexes(chain: 0 | 1, confirmations: number): number[] {
+  paidIndexes(chain: AddressChain, confirmations: number): number[] {
     return this.#database
       .all<{ address_index: number }>(
         `SELECT o.address_index FROM wallet_outputs o JOIN wallet_transactions t ON t.txid = o.txid
          WHERE o.chain = ? AND t.block_height <= (SELECT tip_height FROM wallet_state) + 1 - ?
          ORDER BY t.block_height, o.address_index`,
-        chain,
+        chainColumn(chain),
         confirmations,
       )
       .map((row) => row.address_index);
   }
 
   /** Returns the number of watched scripts on `chain`. Their indexes are consecutive and start at 0. */
-  watchedCount(chain: 0 | 1): number {
+  watchedCount(chain: AddressChain): number {
     const sql = 'SELECT MAX(address_index) AS last FROM wallet_scripts WHERE chain = ?';
-    return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
+    return (this.#database.get<{ last: number | null }>(sql, chainColumn(chain))?.last ?? -1) + 1;
   }
 
   /** Returns the watched scripts. */
   scripts(): Uint8Array[] {
-    return this.#scripts.flatMap((scripts) => [...scripts.values()]);
+    return [...this.#scripts.values()].flatMap((scripts) => [...scripts.values()]);
   }
 
-  watch(script: Uint8Array, { chain, index }: AddressPath): void {
+  watch(script: Uint8Array, path: AddressPath): void {
     // The script is already there if the other columns of its row are damaged.
     this.#database.run(
       'INSERT OR REPLACE INTO wallet_scripts (script, chain, address_index) VALUES (?, ?, ?)',
       script,
-      chain,
-      index,
+      chainColumn(path),
+      path.index,
     );
-    this.#remember(script, { chain, index });
+    this.#remember(script, path);
   }
 
   /** Returns the derivation path of `script`, or undefined if the script is not ours. */
@@ -101,8 +109,8 @@ export class AddressStore {
     return this.#paths.get(hexOf(script));
   }
 
-  scriptAt({ chain, index }: AddressPath): Uint8Array | undefined {
-    return this.#scripts[chain]?.get(index);
+  scriptAt(path: AddressPath): Uint8Array | undefined {
+    return this.#scripts.get(chainColumn(path))?.get(path.index);
   }
 
   /** Returns the index of the change address set aside for funds from closed channels, if there is one. */
@@ -115,30 +123,30 @@ export class AddressStore {
   }
 
   /** Returns true if the address has received a confirmed payment. */
-  isPaid({ chain, index }: AddressPath): boolean {
+  isPaid(path: AddressPath): boolean {
     return (
       this.#database.get(
         `SELECT 1 FROM wallet_outputs o JOIN wallet_transactions t ON t.txid = o.txid
          WHERE o.chain = ? AND o.address_index = ? AND t.block_height IS NOT NULL LIMIT 1`,
-        chain,
-        index,
+        chainColumn(path),
+        path.index,
       ) !== undefined
     );
   }
 
   /** Makes sure that we watch `script` at `path`. A damaged row would hide a payment to the address. */
   ensureWatched(script: Uint8Array, path: AddressPath): void {
-    const { chain, index } = path;
+    const [chain, { index }] = [chainColumn(path), path];
     const known = this.pathOf(script);
-    if ((known?.chain === chain && known.index === index) || index >= this.watchedCount(chain)) return;
+    if ((known?.index === index && chainColumn(known) === chain) || index >= this.watchedCount(path)) return;
     reportDamage(this.#database, ['wallet_scripts', chain, index], 'it does not match the seed', true);
     this.watch(script, path);
   }
 
   #remember(script: Uint8Array, path: AddressPath): void {
     this.#paths.set(hexOf(script), path);
-    // A damaged row may name neither chain.
-    this.#scripts[path.chain]?.set(path.index, script);
+    // A damaged row may name no chain.
+    this.#scripts.get(chainColumn(path))?.set(path.index, script);
   }
 
   /** A damaged index counts as absent. At worst, the wallet then gives out an address again. */

@@ -18,14 +18,39 @@ export interface Selection {
 
 /**
  * The weight of an input that spends a P2WPKH output: outpoint, empty script and sequence (41 bytes), then a witness of
- * a 72-byte signature and a public key.
+ * a 72-byte signature and a public key. No input of the wallet weighs more.
  */
 export const INPUT_WEIGHT = 4 * 41 + (1 + 1 + 72 + 1 + 33);
+/** The witness of a Taproot key path spend is one signature of 64 bytes. */
+const TAPROOT_INPUT_WEIGHT = 4 * 41 + (1 + 1 + 64);
 export const P2WPKH_SCRIPT_LENGTH = 22;
 /** Bitcoin Core's MAX_STANDARD_TX_WEIGHT. Nodes do not relay transactions above this weight. */
 const MAX_WEIGHT = 400_000;
-/** The dust limit of our change outputs, which are P2WPKH (BOLT 3, "Dust Limits"). */
+/** The dust limit of the wallet's payout address, which is P2WPKH (BOLT 3, "Dust Limits"). */
 export const CHANGE_DUST_SAT = 294n;
+
+/** What the fee of a transaction depends on, besides its UTXOs and payments. */
+export interface Sizes {
+  readonly changeLength: number;
+  readonly changeDustSat: Sat;
+  /** Each input pays for at least this weight. */
+  readonly minInputWeight?: number;
+}
+
+export const P2WPKH_CHANGE: Sizes = { changeLength: P2WPKH_SCRIPT_LENGTH, changeDustSat: CHANGE_DUST_SAT };
+export const P2TR_CHANGE: Sizes = { changeLength: 34, changeDustSat: 330n };
+
+type InputType = Pick<Utxo, 'isTaproot'>;
+
+export const inputWeight = ({ isTaproot }: InputType, sizes?: Sizes): number =>
+  Math.max(isTaproot ? TAPROOT_INPUT_WEIGHT : INPUT_WEIGHT, sizes?.minInputWeight ?? 0);
+
+/** Returns the maximum weight of a transaction that spends `utxos`, with output scripts of these lengths. */
+export const spendingWeight = (utxos: readonly InputType[], scriptLengths: readonly number[], sizes?: Sizes): number =>
+  utxos.reduce(
+    (weight, utxo) => weight - INPUT_WEIGHT + inputWeight(utxo, sizes),
+    transactionWeight(utxos.length, scriptLengths),
+  );
 
 /** Returns the maximum weight of a transaction with P2WPKH inputs and with output scripts of these lengths. */
 export function transactionWeight(inputCount: number, scriptLengths: readonly number[]): number {
@@ -62,13 +87,22 @@ export function dustLimit(script: Uint8Array): Sat {
  * - `transaction_too_large`
  * - `invalid_amount`, if an amount is too large for exact arithmetic with JavaScript numbers
  */
-export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[], feeratePerKw: number): Selection {
+export function selectUtxos(
+  utxos: readonly Utxo[],
+  payments: readonly Payment[],
+  feeratePerKw: number,
+  sizes = P2WPKH_CHANGE,
+): Selection {
   const lengths = payments.map(({ script }) => script.length);
   const amountSat = sumOf(payments);
   // The `coinselect` library needs an integer feerate, but accepts any units. We pass sizes in weight units and values
   // in msat. One sat/kw equals one msat per weight unit, so we can pass `feeratePerKw` unchanged.
   const { inputs } = coinSelect(
-    utxos.map((utxo) => ({ utxo, value: toMsatNumber(utxo.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
+    utxos.map((utxo) => ({
+      utxo,
+      value: toMsatNumber(utxo.amountSat),
+      script: { length: inputWeight(utxo, sizes) - 41 },
+    })),
     payments.map((payment, index) => ({
       value: toMsatNumber(payment.amountSat),
       script: {
@@ -78,19 +112,21 @@ export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[]
     })),
     feeratePerKw,
   );
-  if (inputs === undefined) throw insufficientFunds(utxos, amountSat, lengths, feeratePerKw);
-  const max = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
+  if (inputs === undefined) throw insufficientFunds(utxos, amountSat, lengths, feeratePerKw, sizes);
+  const max = maxInputs([...lengths, sizes.changeLength]);
   if (inputs.length > max) {
     // The selection has too many inputs. The `coinselect` library may have picked many small UTXOs just to avoid a
     // change output. If the largest UTXOs are enough for the payments, retry with only those UTXOs.
     const largest = largestFirst(utxos).slice(0, max);
-    if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectUtxos(largest, payments, feeratePerKw);
+    if (netSat(largest, lengths, feeratePerKw, sizes) >= amountSat)
+      return selectUtxos(largest, payments, feeratePerKw, sizes);
   }
   return complete(
     inputs.map(({ utxo }) => utxo),
     amountSat,
     lengths,
     feeratePerKw,
+    sizes,
   );
 }
 
@@ -99,12 +135,18 @@ export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[]
  * `keptSat` stays in the wallet as change, and must be either 0 or above the dust limit. Throws the same errors as
  * `selectUtxos`.
  */
-export function selectAll(utxos: readonly Utxo[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
-  const worthy = economicalUtxos(utxos, feeratePerKw);
-  const lengths = keptSat === 0n ? [script.length] : [script.length, P2WPKH_SCRIPT_LENGTH];
-  const feeSat = feeFor(standardWeight(worthy.length, lengths), feeratePerKw);
+export function selectAll(
+  utxos: readonly Utxo[],
+  script: Uint8Array,
+  feeratePerKw: number,
+  keptSat: Sat,
+  sizes = P2WPKH_CHANGE,
+): Selection {
+  const worthy = economicalUtxos(utxos, feeratePerKw, sizes);
+  const lengths = keptSat === 0n ? [script.length] : [script.length, sizes.changeLength];
+  const feeSat = feeFor(standardWeight(worthy, lengths, sizes), feeratePerKw);
   if (sumOf(worthy) < feeSat + keptSat + dustLimit(script))
-    throw insufficientFunds(utxos, dustLimit(script) + keptSat, lengths, feeratePerKw);
+    throw insufficientFunds(utxos, dustLimit(script) + keptSat, lengths, feeratePerKw, sizes);
   return { utxos: worthy, feeSat, changeSat: keptSat };
 }
 
@@ -114,13 +156,14 @@ export function selectExactly(
   payments: readonly Payment[],
   feeratePerKw: number,
   needsChange: boolean,
+  sizes = P2WPKH_CHANGE,
 ): Selection {
   const lengths = payments.map(({ script }) => script.length);
-  const weight = transactionWeight(utxos.length, needsChange ? [...lengths, P2WPKH_SCRIPT_LENGTH] : lengths);
+  const weight = spendingWeight(utxos, needsChange ? [...lengths, sizes.changeLength] : lengths, sizes);
   const amountSat = sumOf(payments);
-  const neededSat = amountSat + feeFor(weight, feeratePerKw) + (needsChange ? CHANGE_DUST_SAT : 0n);
+  const neededSat = amountSat + feeFor(weight, feeratePerKw) + (needsChange ? sizes.changeDustSat : 0n);
   const availableSat = sumOf(utxos);
-  if (availableSat >= neededSat) return complete(utxos, amountSat, lengths, feeratePerKw);
+  if (availableSat >= neededSat) return complete(utxos, amountSat, lengths, feeratePerKw, sizes);
   const rest = needsChange ? ', the fee and a change output' : ' and the fee';
   throw new WalletError(
     'insufficient_funds',
@@ -130,15 +173,14 @@ export function selectExactly(
 }
 
 /** Returns the UTXOs that are worth more than the fee for spending them. */
-export function economicalUtxos(utxos: readonly Utxo[], feeratePerKw: number): Utxo[] {
-  const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);
-  return utxos.filter(({ amountSat }) => amountSat > inputFeeSat);
+export function economicalUtxos(utxos: readonly Utxo[], feeratePerKw: number, sizes?: Sizes): Utxo[] {
+  return utxos.filter((utxo) => utxo.amountSat > feeFor(inputWeight(utxo, sizes), feeratePerKw));
 }
 
 export const largestFirst = <T extends { readonly amountSat: Sat }>(utxos: readonly T[]): T[] =>
   utxos.toSorted((a, b) => Number(b.amountSat - a.amountSat));
 
-/** Returns the maximum number of inputs in a standard transaction with output scripts of these lengths. */
+/** Returns how many inputs of any type fit into a standard transaction with output scripts of these lengths. */
 export function maxInputs(scriptLengths: readonly number[]): number {
   const count = Math.floor((MAX_WEIGHT - transactionWeight(0, scriptLengths)) / INPUT_WEIGHT);
   // `count` was computed with a one-byte varint for the number of inputs, but this many inputs need three bytes. Drop
@@ -150,15 +192,26 @@ export function maxInputs(scriptLengths: readonly number[]): number {
  * Returns the total value of `utxos`, minus the fee for a transaction that spends them. The transaction has one output
  * per entry of `scriptLengths`, plus a change output. The result may be negative.
  */
-export function netSat(utxos: readonly Utxo[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
-  return sumOf(utxos) - feeFor(transactionWeight(utxos.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
+export function netSat(
+  utxos: readonly Utxo[],
+  scriptLengths: readonly number[],
+  feeratePerKw: number,
+  sizes = P2WPKH_CHANGE,
+): Sat {
+  return sumOf(utxos) - feeFor(spendingWeight(utxos, [...scriptLengths, sizes.changeLength], sizes), feeratePerKw);
 }
 
 /** Computes the exact fee and change. Change below the dust limit is added to the fee. */
-function complete(utxos: readonly Utxo[], amountSat: Sat, lengths: readonly number[], feeratePerKw: number): Selection {
+function complete(
+  utxos: readonly Utxo[],
+  amountSat: Sat,
+  lengths: readonly number[],
+  feeratePerKw: number,
+  sizes: Sizes,
+): Selection {
   const leftSat = sumOf(utxos) - amountSat;
-  const changeFeeSat = feeFor(standardWeight(utxos.length, [...lengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
-  if (leftSat - changeFeeSat >= CHANGE_DUST_SAT)
+  const changeFeeSat = feeFor(standardWeight(utxos, [...lengths, sizes.changeLength], sizes), feeratePerKw);
+  if (leftSat - changeFeeSat >= sizes.changeDustSat)
     return { utxos, feeSat: changeFeeSat, changeSat: leftSat - changeFeeSat };
   return { utxos, feeSat: leftSat, changeSat: 0n };
 }
@@ -167,8 +220,8 @@ export function sumOf(utxos: readonly { readonly amountSat: Sat }[]): Sat {
   return utxos.reduce((sum, utxo) => sum + utxo.amountSat, 0n);
 }
 
-function standardWeight(inputCount: number, lengths: readonly number[]): number {
-  return relayedWeight(transactionWeight(inputCount, lengths), inputCount);
+function standardWeight(utxos: readonly Utxo[], lengths: readonly number[], sizes: Sizes): number {
+  return relayedWeight(spendingWeight(utxos, lengths, sizes), utxos.length);
 }
 
 /**
@@ -189,9 +242,10 @@ function insufficientFunds(
   amountSat: Sat,
   lengths: readonly number[],
   feeratePerKw: number,
+  sizes: Sizes,
 ): WalletError {
   const availableSat = sumOf(utxos);
-  const neededSat = amountSat + feeFor(transactionWeight(Math.max(utxos.length, 1), lengths), feeratePerKw);
+  const neededSat = amountSat + feeFor(spendingWeight(utxos.length > 0 ? utxos : [{}], lengths, sizes), feeratePerKw);
   return new WalletError(
     'insufficient_funds',
     `the wallet can spend ${formatSat(availableSat)} now, and needs ${formatSat(neededSat)} (${formatSat(amountSat)} and the fee)`,

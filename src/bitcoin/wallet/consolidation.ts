@@ -3,11 +3,10 @@ import type { Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import {
-  CHANGE_DUST_SAT,
   largestFirst,
   maxInputs,
   netSat,
-  P2WPKH_SCRIPT_LENGTH,
+  P2WPKH_CHANGE,
   sumOf,
   economicalUtxos,
   type Selection,
@@ -27,17 +26,18 @@ export function withSendable(
   scripts: readonly Uint8Array[],
   feeratePerKw: number,
   keptSat: Sat,
+  sizes = P2WPKH_CHANGE,
 ): WalletError {
   const lengths = scripts.map(({ length }) => length);
-  const largest = largestFirst(economicalUtxos(utxos, feeratePerKw)).slice(
+  const largest = largestFirst(economicalUtxos(utxos, feeratePerKw, sizes)).slice(
     0,
-    maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]),
+    maxInputs([...lengths, sizes.changeLength]),
   );
   const missingSat = keptSat - (sumOf(utxos) - sumOf(largest));
   // The wallet must keep `keptSat`. If the unselected UTXOs fall short of that amount, the change output makes up the
   // difference. The change must then be above the dust limit, or it would go to the fee and leave the wallet short.
-  const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
-  const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
+  const changeSat = missingSat > 0n ? missingSat + sizes.changeDustSat : 0n;
+  const sendableSat = netSat(largest, lengths, feeratePerKw, sizes) - changeSat;
   if (sendableSat <= 0n) return error;
   const message = `${error.message}: up to ${formatSat(sendableSat)} can be sent at once, at ${perVbyte(feeratePerKw)}`;
   return new WalletError(error.code, message, { ...error.details, sendableSat });
@@ -53,6 +53,7 @@ export function selectMerge(
   { feeratePerKw, belowSat }: MergeRequest,
   reserveSat: Sat,
   singlesSat: readonly Sat[] = [],
+  sizes = P2WPKH_CHANGE,
 ): Selection & { readonly numLeft: number } {
   const worthy = largestFirst(economicalUtxos(confirmed, feeratePerKw));
   const singles = new Singles(worthy);
@@ -61,9 +62,9 @@ export function selectMerge(
     singles.keptSat(utxo) === 0n && (belowSat === undefined || utxo.amountSat < belowSat);
   const stayingSat = sumOf(worthy.filter((utxo) => !isWanted(utxo)));
   const wanted = withoutReserve(worthy.filter(isWanted), reserveSat - stayingSat);
-  const utxos = wanted.slice(-maxInputs([P2WPKH_SCRIPT_LENGTH]));
-  const changeSat = netSat(utxos, [], feeratePerKw);
-  if (utxos.length >= 2 && changeSat >= CHANGE_DUST_SAT)
+  const utxos = wanted.slice(-maxInputs([sizes.changeLength]));
+  const changeSat = netSat(utxos, [], feeratePerKw, sizes);
+  if (utxos.length >= 2 && changeSat >= sizes.changeDustSat)
     return { utxos, changeSat, feeSat: sumOf(utxos) - changeSat, numLeft: wanted.length - utxos.length };
   const below = belowSat === undefined ? '' : ` below ${formatSat(belowSat)}`;
   const beside =

@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
+import { isP2tr } from '../../../protocols/crypto/taproot.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
@@ -15,14 +16,16 @@ import {
   CHANGE_DUST_SAT,
   dustLimit,
   feeFor,
-  INPUT_WEIGHT,
+  inputWeight,
   largestFirst,
-  transactionWeight,
+  P2TR_CHANGE,
+  P2WPKH_CHANGE,
+  spendingWeight,
   type Payment,
 } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import { selectFunds } from './funds.ts';
-import type { Outpoint, Replaceable } from './records.ts';
+import type { Outpoint, OwnOutput, Replaceable } from './records.ts';
 import type { ReserveRule } from './reserve-rule.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction, REPLACEABLE, signInputs, type SpendableUtxo } from './transaction-builder.ts';
@@ -168,7 +171,7 @@ export class FeeBumper {
     if (output === undefined)
       throw new TypeError(`${utxo.txid}:${utxo.outputIndex} is not one of the wallet's outputs`);
     const { script } = addresses.payout();
-    const weight = transactionWeight(1, Array<number>(pieces).fill(script.length));
+    const weight = spendingWeight([output], Array<number>(pieces).fill(script.length));
     const parent = store.transaction(utxo.txid)?.blockHeight === undefined ? this.#paid(utxo.txid) : undefined;
     const missingSat = parent === undefined ? 0n : missingOf([parent, ...this.#ancestors(utxo.txid)], feeratePerKw);
     const minSat = maxOf(feeFor(weight, feeratePerKw) + maxOf(missingSat, 0n), minFeeSat(weight));
@@ -229,14 +232,14 @@ export class FeeBumper {
   }
 
   /** Builds a CPFP transaction that spends the parent's change. */
-  #child(parent: OwnTransaction, change: Outpoint & { readonly amountSat: Sat }, feerate: number): MadeBump {
+  #child(parent: OwnTransaction, change: Outpoint & OwnOutput, feerate: number): MadeBump {
     const parents = [parent, ...this.#ancestors(change.txid)];
     // Compute the missing fee twice, once for the whole package and once for the parent alone, and pay the larger
     // amount. The package figure can be too low if an ancestor has a high feerate. Miners can confirm that ancestor by
     // itself, so its surplus fee does not help the parent.
     const missingSat = maxOf(missingOf(parents, feerate), missingOf([parent], feerate));
     if (missingSat <= 0n) throw tooLow(change.txid, feerateOf(parents) + 1);
-    const input = { ...change, sequence: REPLACEABLE, weight: INPUT_WEIGHT };
+    const input = { ...change, sequence: REPLACEABLE, weight: inputWeight(change) };
     const { transaction, feeSat } = this.#options.addFunds({
       inputs: [input],
       outputs: [],
@@ -291,8 +294,8 @@ export class FeeBumper {
     const paying = replaceable.feeOutput === undefined ? undefined : payments[replaceable.feeOutput];
     const outputs = payments.filter((payment) => payment !== paying);
     if (replaceable.sendsAll && paying !== undefined) {
-      const weight = transactionWeight(
-        old.utxos.length,
+      const weight = spendingWeight(
+        old.utxos,
         payments.map(({ script }) => script.length),
       );
       const amountSat = paying.amountSat + old.feeSat - feeFor(weight, feeratePerKw) - extraFeeSat;
@@ -305,8 +308,13 @@ export class FeeBumper {
       const feeOutput = { script: paying.script, amountSat };
       return { utxos: old.utxos, outputs: [...outputs, feeOutput], feeOutput, weight };
     }
-    const inputs = old.utxos.map(({ amountSat }) => ({ amountSat, weight: INPUT_WEIGHT }));
-    const funds = selectFunds({ inputs, outputs, feeratePerKw, extraFeeSat }, [], this.#options.utxos.spendable());
+    const inputs = old.utxos.map((utxo) => ({ amountSat: utxo.amountSat, weight: inputWeight(utxo) }));
+    const sizes = paying !== undefined && isP2tr(paying.script) ? P2TR_CHANGE : P2WPKH_CHANGE;
+    const funds = selectFunds(
+      { inputs, outputs, feeratePerKw, extraFeeSat, sizes },
+      [],
+      this.#options.utxos.spendable(),
+    );
     const added = funds.utxos.map((utxo) => ({ ...utxo, script: this.#options.addresses.scriptAt(utxo) }));
     const utxos = [...old.utxos, ...added];
     if (funds.changeSat === 0n) return { utxos, outputs, feeOutput: undefined, weight: funds.weight };

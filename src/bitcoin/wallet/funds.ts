@@ -2,15 +2,17 @@ import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { FundedInputs, FundsRequest } from '../sweep/sweep-wallet.ts';
 import {
-  CHANGE_DUST_SAT,
   INPUT_WEIGHT,
-  P2WPKH_SCRIPT_LENGTH,
+  P2WPKH_CHANGE,
+  economicalUtxos,
   feeFor,
+  inputWeight,
   relayedWeight,
   sumOf,
   transactionWeight,
   type Payment,
   type Selection,
+  type Sizes,
 } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import type { Utxo } from './records.ts';
@@ -28,6 +30,8 @@ export interface Shortage {
   readonly extraFeeSat: Sat;
   readonly minFeeSat?: (weight: number) => Sat;
   readonly needsChange?: boolean;
+  /** By default, the change is P2WPKH. */
+  readonly sizes?: Sizes;
 }
 
 /** The wallet UTXOs to add to a transaction. `weight` is an upper bound on the weight of the signed transaction. */
@@ -80,45 +84,57 @@ function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utx
  * `availableSat`).
  */
 export function selectFunds(shortage: Shortage, first: readonly Utxo[], others: readonly Utxo[]): AddedFunds {
-  const inputFeeSat = feeFor(INPUT_WEIGHT, shortage.feeratePerKw);
-  const isWorthy = ({ amountSat }: Utxo): boolean => amountSat > inputFeeSat;
   const chosen: Utxo[] = [];
-  let chosenSat = 0n;
+  let added = NOTHING_ADDED;
   const choose = (utxo: Utxo): void => {
     chosen.push(utxo);
-    chosenSat += utxo.amountSat;
+    added = withUtxo(added, utxo);
   };
-  const suffices = (utxo?: Utxo): boolean =>
-    complete(shortage, chosen.length + (utxo ? 1 : 0), chosenSat + (utxo?.amountSat ?? 0n)) !== undefined;
-  for (const utxo of first.filter(isWorthy)) {
+  const suffices = (utxo?: Utxo): boolean => complete(shortage, utxo ? withUtxo(added, utxo) : added) !== undefined;
+  for (const utxo of economicalUtxos(first, shortage.feeratePerKw)) {
     if (suffices()) break;
     choose(utxo);
   }
-  const rest = others.filter(isWorthy).sort((a, b) => (a.amountSat < b.amountSat ? -1 : 1));
+  const rest = economicalUtxos(others, shortage.feeratePerKw).sort((a, b) => (a.amountSat < b.amountSat ? -1 : 1));
   while (!suffices()) {
     const largest = rest.pop();
     if (largest === undefined) throw insufficientFunds(shortage, [...first, ...others]);
     // For the last input, use the smallest UTXO that suffices, so that large UTXOs remain available.
     choose(suffices(largest) ? (rest.find(suffices) ?? largest) : largest);
   }
-  const result = complete(shortage, chosen.length, chosenSat);
+  const result = complete(shortage, added);
   if (result === undefined) throw insufficientFunds(shortage, [...first, ...others]);
   relayedWeight(result.weight, shortage.inputs.length + chosen.length);
   return { ...result, utxos: chosen };
 }
 
+/** The totals of the wallet UTXOs that a transaction gets. */
+interface Added {
+  readonly count: number;
+  readonly amountSat: Sat;
+  readonly weight: number;
+}
+
+const NOTHING_ADDED: Added = { count: 0, amountSat: 0n, weight: 0 };
+
+const withUtxo = ({ count, amountSat, weight }: Added, utxo: Pick<Utxo, 'amountSat' | 'isTaproot'>): Added => ({
+  count: count + 1,
+  amountSat: amountSat + utxo.amountSat,
+  weight: weight + inputWeight(utxo),
+});
+
 /**
- * Returns the transaction's fee, change and weight after adding `utxoCount` UTXOs with a total value of `utxosSat`.
- * Returns undefined if those UTXOs are not enough to fund the transaction.
+ * Returns the transaction's fee, change and weight with the `added` UTXOs. Returns undefined if those UTXOs are not
+ * enough to fund the transaction.
  */
-function complete(shortage: Shortage, utxoCount: number, utxosSat: Sat): Omit<AddedFunds, 'utxos'> | undefined {
-  const { inputs, outputs } = shortage;
-  const leftSat = sumOf(inputs) + utxosSat - sumOf(outputs);
-  const changeWeight = weightOf(shortage, utxoCount, true);
+function complete(shortage: Shortage, added: Added): Omit<AddedFunds, 'utxos'> | undefined {
+  const { inputs, outputs, sizes = P2WPKH_CHANGE } = shortage;
+  const leftSat = sumOf(inputs) + added.amountSat - sumOf(outputs);
+  const changeWeight = weightOf(shortage, added, true);
   const changeFeeSat = feeAt(shortage, changeWeight);
   const changeSat = leftSat - changeFeeSat;
-  if (changeSat >= CHANGE_DUST_SAT) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
-  const weight = weightOf(shortage, utxoCount, false);
+  if (changeSat >= sizes.changeDustSat) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
+  const weight = weightOf(shortage, added, false);
   if (outputs.length === 0 || shortage.needsChange || leftSat < feeAt(shortage, weight)) return undefined;
   return { feeSat: leftSat, changeSat: 0n, weight };
 }
@@ -126,21 +142,23 @@ function complete(shortage: Shortage, utxoCount: number, utxosSat: Sat): Omit<Ad
 const feeAt = ({ feeratePerKw, extraFeeSat, minFeeSat }: Shortage, weight: number): Sat =>
   maxOf(feeFor(weight, feeratePerKw) + extraFeeSat, minFeeSat?.(weight) ?? 0n);
 
-function weightOf({ inputs, outputs }: Shortage, utxoCount: number, hasChange: boolean): number {
+function weightOf({ inputs, outputs, sizes = P2WPKH_CHANGE }: Shortage, added: Added, hasChange: boolean): number {
   const lengths = outputs.map(({ script }) => script.length);
   const foreign = inputs.reduce((sum, { weight }) => sum + weight, 0);
-  return (
-    transactionWeight(inputs.length + utxoCount, hasChange ? [...lengths, P2WPKH_SCRIPT_LENGTH] : lengths) -
-    inputs.length * INPUT_WEIGHT +
-    foreign
-  );
+  const count = inputs.length + added.count;
+  const rest = transactionWeight(count, hasChange ? [...lengths, sizes.changeLength] : lengths) - count * INPUT_WEIGHT;
+  return rest + foreign + added.weight;
 }
 
 function insufficientFunds(shortage: Shortage, utxos: readonly Utxo[]): WalletError {
-  const { inputs, outputs } = shortage;
+  const { inputs, outputs, sizes = P2WPKH_CHANGE } = shortage;
   const needsChange = outputs.length === 0;
-  const weight = weightOf(shortage, Math.max(utxos.length, 1), needsChange);
-  const neededSat = sumOf(outputs) + feeAt(shortage, weight) + (needsChange ? CHANGE_DUST_SAT : 0n) - sumOf(inputs);
+  const weight = weightOf(
+    shortage,
+    (utxos.length > 0 ? utxos : [{ amountSat: 0n }]).reduce(withUtxo, NOTHING_ADDED),
+    needsChange,
+  );
+  const neededSat = sumOf(outputs) + feeAt(shortage, weight) + (needsChange ? sizes.changeDustSat : 0n) - sumOf(inputs);
   const availableSat = sumOf(utxos);
   return new WalletError(
     'insufficient_funds',

@@ -1,5 +1,9 @@
 import type { Database } from '../../common/storage/database.ts';
 import type { Outpoint } from './records.ts';
+import { chainColumn } from './wallet-rows.ts';
+
+const AFTER_PAID = 'COALESCE((SELECT MAX(address_index) + 1 FROM wallet_outputs WHERE chain = ?), 0)';
+const AFTER_RESERVED = 'COALESCE((SELECT MAX(change_index) + 1 FROM wallet_reservations), 0)';
 
 /** Stores which UTXOs are reserved for transactions under construction. Callers decide what to reserve. */
 export class ReservationStore {
@@ -38,11 +42,13 @@ export class ReservationStore {
    */
   release(reference: string): void {
     this.#database.run('DELETE FROM wallet_reservations WHERE reference = ?', reference);
+    // A reservation does not say to which account its index belongs, so it holds both back, and must raise neither.
     this.#database.run(
-      `UPDATE wallet_state SET next_change = MAX(
-         COALESCE((SELECT MAX(address_index) + 1 FROM wallet_outputs WHERE chain = 1), 0),
-         COALESCE((SELECT MAX(change_index) + 1 FROM wallet_reservations), 0),
-         COALESCE(payout_index + 1, 0))`,
+      `UPDATE wallet_state SET
+         next_change = MIN(next_change, MAX(${AFTER_PAID}, ${AFTER_RESERVED}, COALESCE(payout_index + 1, 0))),
+         next_change_taproot = MIN(next_change_taproot, MAX(${AFTER_PAID}, ${AFTER_RESERVED}))`,
+      chainColumn({ chain: 1 }),
+      chainColumn({ chain: 1, isTaproot: true }),
     );
   }
 

@@ -246,6 +246,18 @@ export const walletMigrations: readonly Migration[] = [
       CREATE TABLE wallet_chosen (txid TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    name: 'Taproot addresses',
+    sql: `
+      -- In wallet_scripts and wallet_outputs, the chains of BIP86 are 860 and 861.
+      ALTER TABLE wallet_state ADD COLUMN next_receive_taproot INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE wallet_state ADD COLUMN next_change_taproot INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE wallet_state ADD COLUMN reused_receive_taproot INTEGER NOT NULL DEFAULT 0;
+      ALTER TABLE wallet_state ADD COLUMN reused_change_taproot INTEGER NOT NULL DEFAULT 0;
+      -- A wallet that was restored before this migration had given out no Taproot address.
+      ALTER TABLE wallet_state ADD COLUMN restore_gap_taproot INTEGER NOT NULL DEFAULT 0;
+    `,
+  },
 ];
 
 /** The triggers that keep `is_spent` miss a row while its key is damaged. */

@@ -4,15 +4,16 @@ import { maxOf, sumOf as total, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { feerateProblem } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
-import type { AddressBook } from './address-book.ts';
+import type { AddressBook, AddressType } from './address-book.ts';
 import type { CoinControl } from './coin-control.ts';
 import {
-  CHANGE_DUST_SAT,
   dustLimit,
   feeFor,
   maxInputs,
   netSat,
-  P2WPKH_SCRIPT_LENGTH,
+  P2TR_CHANGE,
+  P2WPKH_CHANGE,
+  spendingWeight,
   transactionWeight,
   selectAll,
   selectExactly,
@@ -21,6 +22,7 @@ import {
   economicalUtxos,
   type Payment,
   type Selection,
+  type Sizes,
 } from './coin-selection.ts';
 import { selectMerge, withSendable } from './consolidation.ts';
 import { WalletError } from './errors.ts';
@@ -44,6 +46,9 @@ export interface SpenderOptions {
   readonly reserve: ReserveRule;
   readonly children: UnconfirmedChangeRule;
   readonly control: CoinControl;
+  /** The type of the change outputs (default: P2WPKH). */
+  readonly changeType?: () => AddressType;
+  readonly minInputWeight?: number;
 }
 
 /** Change that makes up the fee reserve is at least this, since a splice leaves out change below the peer's dust limit. */
@@ -55,6 +60,11 @@ export class Spender {
 
   constructor(options: SpenderOptions) {
     this.#options = options;
+  }
+
+  get sizes(): Sizes {
+    const { changeType, minInputWeight = 0 } = this.#options;
+    return { ...(changeType?.() === 'p2tr' ? P2TR_CHANGE : P2WPKH_CHANGE), minInputWeight };
   }
 
   fund(request: FundingRequest): FundedTransaction {
@@ -75,10 +85,11 @@ export class Spender {
     this.#check(outputs, feeratePerKw, reference);
     const scripts = outputs.map(({ script }) => script);
     const selection = this.#namingSendable(scripts, feeratePerKw, () => {
-      if (choice) return selectExactly(this.#chosen(choice, needsChange), outputs, feeratePerKw, needsChange);
+      if (choice)
+        return selectExactly(this.#chosen(choice, needsChange), outputs, feeratePerKw, needsChange, this.sizes);
       const usual = this.#keepingSingles(outputs, feeratePerKw, needsChange);
       return needsChange && usual.changeSat === 0n
-        ? this.#withChange(outputs, feeratePerKw, CHANGE_DUST_SAT, true)
+        ? this.#withChange(outputs, feeratePerKw, this.sizes.changeDustSat, true)
         : usual;
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
@@ -96,7 +107,7 @@ export class Spender {
     this.#check([], feeratePerKw, reference);
     // Without a choice, this transaction spends all confirmed UTXOs, so the whole fee reserve must come back as change.
     const reserveSat = this.#options.reserve.neededSat();
-    const keptSat = reserveSat === 0n && !needsChange ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
+    const keptSat = reserveSat === 0n && !needsChange ? 0n : maxOf(reserveSat, this.sizes.changeDustSat);
     const selection = choice
       ? this.#allChosen(this.#chosen(choice, needsChange), script, feeratePerKw, needsChange)
       : this.#namingSendable([script], feeratePerKw, () =>
@@ -112,7 +123,7 @@ export class Spender {
   merge(request: MergeRequest): Merge {
     this.#check([], request.feeratePerKw, request.reference);
     const { utxos, reserve } = this.#options;
-    const selection = selectMerge(utxos.spendable(), request, reserve.neededSat(), reserve.singlesSat());
+    const selection = selectMerge(utxos.spendable(), request, reserve.neededSat(), reserve.singlesSat(), this.sizes);
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
@@ -131,9 +142,9 @@ export class Spender {
     const tries = [needsChange ? firstSat : 0n, firstSat, firstSat + missingSat(firstSat), reserveSat + MIN_KEPT_SAT];
     const changeSat = tries.find((each) => missingSat(each) <= 0n);
     // This throws if the UTXOs cannot even pay the fee.
-    selectExactly(utxos, [{ script, amountSat: dustLimit(script) }], feeratePerKw, false);
-    const lengths = changeSat === 0n ? [script.length] : [script.length, P2WPKH_SCRIPT_LENGTH];
-    const feeSat = feeFor(transactionWeight(utxos.length, lengths), feeratePerKw);
+    selectExactly(utxos, [{ script, amountSat: dustLimit(script) }], feeratePerKw, false, this.sizes);
+    const lengths = changeSat === 0n ? [script.length] : [script.length, this.sizes.changeLength];
+    const feeSat = feeFor(spendingWeight(utxos, lengths, this.sizes), feeratePerKw);
     if (changeSat === undefined || sumOf(utxos) < feeSat + changeSat + dustLimit(script))
       throw reserveError(reserveSat, 0n, changeSat === undefined);
     return { utxos, feeSat, changeSat };
@@ -151,18 +162,18 @@ export class Spender {
       if (!(error instanceof WalletError)) throw error;
       const { utxos, reserve } = this.#options;
       if (error.code !== 'transaction_too_large') throw reserve.explained(error);
-      throw withSendable(error, utxos.spendable(), scripts, feeratePerKw, reserve.neededSat());
+      throw withSendable(error, utxos.spendable(), scripts, feeratePerKw, reserve.neededSat(), this.sizes);
     }
   }
 
   #selectAll(utxos: Parameters<typeof selectAll>[0], script: Uint8Array, feerate: number, keptSat: Sat): Selection {
     try {
-      return selectAll(utxos, script, feerate, keptSat);
+      return selectAll(utxos, script, feerate, keptSat, this.sizes);
     } catch (error) {
       if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
       // Retry while ignoring the fee reserve, to find out which error to report. If the retry also throws, the wallet
       // simply lacks funds. If the retry succeeds, only the fee reserve blocks the payment.
-      selectAll(utxos, script, feerate, 0n);
+      selectAll(utxos, script, feerate, 0n, this.sizes);
       throw reserveError(this.#options.reserve.neededSat(), 0n);
     }
   }
@@ -227,10 +238,10 @@ export class Spender {
    * coin selection as an extra payment.
    */
   #withChange(outputs: readonly Payment[], feeratePerKw: number, minSat: Sat, isZeroConf: boolean): Selection {
-    const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: minSat };
+    const change = { script: new Uint8Array(this.sizes.changeLength), amountSat: minSat };
     const { utxos } = this.#sparingReserve([...outputs, change], feeratePerKw, isZeroConf);
     const lengths = outputs.map(({ script }) => script.length);
-    const leftSat = netSat(utxos, lengths, feeratePerKw);
+    const leftSat = netSat(utxos, lengths, feeratePerKw, this.sizes);
     return { utxos, feeSat: sumOf(utxos) - leftSat, changeSat: leftSat - sumOf(outputs) };
   }
 
@@ -241,10 +252,15 @@ export class Spender {
     isZeroConf: boolean,
   ): Selection {
     try {
-      return selectUtxos(confirmed, outputs, feeratePerKw);
+      return selectUtxos(confirmed, outputs, feeratePerKw, this.sizes);
     } catch (error) {
       if (!(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      return selectUtxos([...confirmed, ...this.#options.children.spendableChange(isZeroConf)], outputs, feeratePerKw);
+      return selectUtxos(
+        [...confirmed, ...this.#options.children.spendableChange(isZeroConf)],
+        outputs,
+        feeratePerKw,
+        this.sizes,
+      );
     }
   }
 
@@ -265,7 +281,8 @@ export class Spender {
     // lower feerate. In that case, compute the amount from the confirmed UTXOs alone.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
-      : netSat(economicalUtxos(utxos.spendable(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
+      : netSat(economicalUtxos(utxos.spendable(), feeratePerKw, this.sizes), lengths, feeratePerKw, this.sizes) -
+        reserveSat;
     throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), utxos.ownChange().length > 0));
   }
 
@@ -283,8 +300,8 @@ export class Spender {
     const { reserve } = this.#options;
     const untouched = this.#untouched(selection);
     const amountsSat = reserveUtxos(reserve.neededSat(), selection.changeSat, untouched, minCount);
-    const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
-    const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
+    const before = [...scripts.map(({ length }) => length), this.sizes.changeLength];
+    const after = [...before, ...amountsSat.map(() => this.sizes.changeLength)];
     const count = selection.utxos.length;
     const feeSat = feeFor(transactionWeight(count, after) - transactionWeight(count, before), feeratePerKw);
     const cut = [...amountsSat, selection.changeSat - feeSat - total(amountsSat)].map((amountSat) => ({ amountSat }));
@@ -302,12 +319,12 @@ export class Spender {
     reference: string,
     reserveSat: readonly Sat[] = [],
   ): FundedTransaction {
-    const { addresses, store, reservations, signer } = this.#options;
+    const { addresses, store, reservations, signer, changeType } = this.#options;
     const { utxos, feeSat } = selection;
     const changeSat = selection.changeSat - total(reserveSat);
     const own = (changeSat === 0n ? [] : [changeSat, ...reserveSat]).map((amountSat) => ({
       amountSat,
-      ...addresses.next(1),
+      ...addresses.next(1, changeType?.()),
     }));
     const outputs = [...payments, ...own];
     const spendable = utxos.map((utxo) => ({ ...utxo, script: addresses.scriptAt(utxo) }));

@@ -10,13 +10,13 @@ import {
   type StoredTransaction,
 } from './records.ts';
 import { walletMigrations } from './schema.ts';
-import { frozenRows, outputRows, rawRows } from './wallet-rows.ts';
+import { chainColumn, frozenRows, outputRows, pathOfRow, rawRows } from './wallet-rows.ts';
 
 interface UtxoRow {
   txid: DisplayTxid;
   output_index: number;
   amount_sat: Sat;
-  chain: 0 | 1;
+  chain: number;
   address_index: number;
   block_height: number | null;
   is_coinbase: number;
@@ -61,7 +61,7 @@ export class WalletStore {
   output({ txid, outputIndex }: Outpoint): OwnOutput | undefined {
     const sql = 'SELECT * FROM wallet_outputs WHERE txid = ? AND output_index = ?';
     const row = outputRows<UtxoRow>().ifSound(this.#database, this.#database.get(sql, txid, outputIndex));
-    return row && { amountSat: row.amount_sat, chain: row.chain, index: row.address_index };
+    return row && { amountSat: row.amount_sat, ...pathOfRow(row) };
   }
 
   /** Returns the outputs of `txid` that pay the wallet, whether spent or not. */
@@ -72,8 +72,7 @@ export class WalletStore {
       .map((row) => ({
         outputIndex: row.output_index,
         amountSat: row.amount_sat,
-        chain: row.chain,
-        index: row.address_index,
+        ...pathOfRow(row),
       }));
   }
 
@@ -121,7 +120,7 @@ export class WalletStore {
         txid,
         output.outputIndex,
         output.amountSat,
-        output.chain,
+        chainColumn(output),
         output.index,
       );
     }
@@ -338,8 +337,7 @@ function toUtxo(row: UtxoRow): Utxo {
     txid: row.txid,
     outputIndex: row.output_index,
     amountSat: row.amount_sat,
-    chain: row.chain,
-    index: row.address_index,
+    ...pathOfRow(row),
     blockHeight: row.block_height ?? undefined,
     isCoinbase: row.is_coinbase === 1,
     reference: row.reference ?? undefined,

@@ -4,6 +4,7 @@ import type { Database } from '../../common/storage/database.ts';
 import type { ColdWallet } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
+import type { AddressType } from './address-book.ts';
 import type { Payment } from './coin-selection.ts';
 import type { Movement } from './history.ts';
 import type { Outpoint, Replaceable } from './records.ts';
@@ -78,6 +79,11 @@ export interface FundingRequest {
   readonly feeratePerKw: number;
   /** True if the transaction must have a change output. A zero-conf funding transaction needs that output for CPFP. */
   readonly needsChange?: boolean;
+  /**
+   * True for our part of a splice or a dual-funded open. Each input then pays for the weight of a P2WPKH input, since a
+   * peer may assume a witness of 107 bytes before it sees ours (BOLT 3, "Calculating Fees for Collaborative Transaction").
+   */
+  readonly isInteractive?: boolean;
   /** A name for the UTXO reservation. It must be unique among the current reservations. */
   readonly reference: string;
 }
@@ -168,6 +174,8 @@ export interface WalletOptions {
    * uses 20.
    */
   readonly gapLimit?: number;
+  /** The type of new receiving addresses and of change (default: P2WPKH). */
+  readonly addressType?: AddressType | undefined;
   /**
    * Returns the fee reserve: the amount that payments must leave in the wallet to pay for force closes. The default is
    * 0.

@@ -6,12 +6,12 @@ import type { BlockRef, ChainEvent } from '../chain/chain.ts';
 import { ColdAddresses } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { FundedInputs, FundsRequest, SplitRequest, SweepWallet } from '../sweep/sweep-wallet.ts';
-import { AddressBook, type WalletAddress } from './address-book.ts';
+import { AddressBook, type AddressType, type WalletAddress, type WalletDescriptor } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
 import { CoinControl } from './coin-control.ts';
-import { sumOf } from './coin-selection.ts';
+import { INPUT_WEIGHT, sumOf, type Payment } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { withFunds } from './funds.ts';
@@ -50,12 +50,12 @@ export { WalletError, type WalletErrorCode } from './errors.ts';
 export { feeReserveSat, feeReserveWarning } from './fee-reserve.ts';
 export type { Payment } from './coin-selection.ts';
 export type { HistoryEntry } from './records.ts';
-export type { WalletAddress } from './address-book.ts';
+export type { AddressType, WalletAddress } from './address-book.ts';
 export type * from './types.ts';
 
 /**
- * The on-chain wallet (BIP84, P2WPKH). It is synchronous, and all its state is in the database. Each method writes
- * within the caller's database transaction, or opens a new one if the caller has none.
+ * The on-chain wallet (P2WPKH by BIP84, Taproot by BIP86). It is synchronous, and all its state is in the database.
+ * Each method writes within the caller's database transaction, or opens a new one if the caller has none.
  *
  * Sending takes these steps:
  * 1. `fundTransaction` or `buildSend` signs a transaction and reserves its UTXOs.
@@ -77,7 +77,9 @@ export class Wallet implements SweepWallet {
   readonly #ledger: Ledger;
   readonly #utxoSet: UtxoSet;
   readonly #control: CoinControl;
+  readonly #addressType: AddressType;
   readonly #spender: Spender;
+  readonly #interactiveSpender: Spender;
   readonly #bumper: FeeBumper;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
   readonly reserve: ReserveRule;
@@ -105,7 +107,11 @@ export class Wallet implements SweepWallet {
     const control = (this.#control = new CoinControl(database, this.#store, this.#utxoSet));
     const parts = { store: this.#store, utxos: this.#utxoSet, addresses: this.#addresses, signer, reserve, control };
     const children = new UnconfirmedChangeRule(this.#utxoSet, this.#bumps, options);
-    this.#spender = new Spender({ ...parts, children, reservations: this.#reservations });
+    this.#addressType = options.addressType ?? 'p2wpkh';
+    const changeType = (): AddressType => (this.#addresses.hasTaproot ? this.#addressType : 'p2wpkh');
+    const spending = { ...parts, children, changeType, reservations: this.#reservations };
+    this.#spender = new Spender(spending);
+    this.#interactiveSpender = new Spender({ ...spending, minInputWeight: INPUT_WEIGHT });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
     this.#bumper = new FeeBumper({
       ...parts,
@@ -114,9 +120,7 @@ export class Wallet implements SweepWallet {
       waitingClose: this.#waitingClose,
     });
     this.reports = new WalletReports({ ...parts, history: this.history, waitingClose: this.#waitingClose });
-    atomically(database, () => {
-      for (const chain of [0, 1] as const) this.#addresses.watchGap(chain);
-    });
+    this.watchAddresses();
     if (cold !== undefined && this.owns(cold.descriptor.scriptAt(0)))
       throw new WalletError('invalid_address', "cold.descriptor: expected another wallet, got this node's own");
     this.cold = new ColdAddresses(database, cold);
@@ -127,9 +131,19 @@ export class Wallet implements SweepWallet {
     return this.#signer.isRemote === true;
   }
 
+  /** The length of the script of a change output. */
+  get changeLength(): number {
+    return this.#spender.sizes.changeLength;
+  }
+
+  /** Watches the addresses of all accounts. Call this again when a validating signer has sent its Taproot account. */
+  watchAddresses(): void {
+    atomically(this.#database, () => this.#addresses.watchGaps());
+  }
+
   /** Returns a receive address. The address is fresh unless the result has `isReused` set. */
-  newAddress(): WalletAddress {
-    return this.#write(() => this.#addresses.next(0));
+  newAddress(type: AddressType = this.#addressType): WalletAddress {
+    return this.#write(() => this.#addresses.next(0, type));
   }
 
   /**
@@ -143,6 +157,10 @@ export class Wallet implements SweepWallet {
   /** Returns the gap limit that a restore of this wallet needs, or undefined if the default is enough. */
   widerGapNeeded(): number | undefined {
     return this.#addresses.widerGapNeeded();
+  }
+
+  descriptors(): WalletDescriptor[] {
+    return this.#addresses.descriptors();
   }
 
   payoutScript(): Uint8Array {
@@ -315,7 +333,7 @@ export class Wallet implements SweepWallet {
    * - `dust_output`, `invalid_feerate`, `invalid_amount`, `utxo_unavailable` or `reservation_exists`
    */
   fundTransaction(request: FundingRequest): FundedTransaction {
-    return this.#write(() => this.#spender.fund(request));
+    return this.#write(() => this.#spenderOf(request).fund(request));
   }
 
   /**
@@ -330,7 +348,7 @@ export class Wallet implements SweepWallet {
 
   /** Like `fundTransaction`, but pays one output as much as possible: see `SendRequest.amountSat`. */
   fundAll(script: Uint8Array, request: Omit<FundingRequest, 'outputs'>): FundedTransaction {
-    return this.#write(() => this.#spender.sendAll(script, request));
+    return this.#write(() => this.#spenderOf(request).sendAll(script, request));
   }
 
   /**
@@ -370,8 +388,8 @@ export class Wallet implements SweepWallet {
     return this.#store.output(outpoint)?.amountSat ?? 0n;
   }
 
-  signInputs(transaction: Transaction): void {
-    signInputs(transaction, this.utxosSpentBy(transaction), this.#signer);
+  signInputs(transaction: Transaction, foreign: readonly Payment[] = []): void {
+    signInputs(transaction, this.utxosSpentBy(transaction), this.#signer, foreign);
   }
 
   /** For each input, returns the wallet UTXO that it spends, or undefined if the input is not ours. */
@@ -477,6 +495,10 @@ export class Wallet implements SweepWallet {
   /** Returns our own unconfirmed transactions, parents first. They are broadcast again after a restart or a reorg. */
   unconfirmedTransactions(): Transaction[] {
     return this.#store.unconfirmedOwn();
+  }
+
+  #spenderOf({ isInteractive }: Pick<FundingRequest, 'isInteractive'>): Spender {
+    return isInteractive === true ? this.#interactiveSpender : this.#spender;
   }
 
   #write<T>(work: () => T): T {

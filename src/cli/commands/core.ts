@@ -138,6 +138,7 @@ export const coreCommands = [
             note('This address is reused: a new address would exceed the gap limit, so a restore would miss it.\n');
         },
       },
+      descriptors: { text: ({ descriptors }) => descriptors.map(({ descriptor }) => descriptor).join('\n') },
       balance: { text: renderBalance, brief: briefBalance },
       utxos: { text: renderUtxos },
       freezeutxo: { text: renderFrozen('Frozen') },

@@ -10,6 +10,7 @@ import { MAX_SATOSHIS } from '../../../protocols/units.ts';
 import { TOWER_PORT } from '../../../protocols/watchtower/tower-address.ts';
 import { ANCHOR } from '../../adapters/lightning-address/dns/trust-anchors.ts';
 import { logLevel } from '../../api/contract/node.ts';
+import { addressType } from '../../api/contract/wallet.ts';
 import { nodeId } from '../../api/fields.ts';
 import {
   integer,
@@ -319,6 +320,13 @@ export const configSchema = z.strictObject({
         ),
     })
     .describe('Terms of new channels'),
+  wallet: z
+    .strictObject({
+      addressType: addressType
+        .default('p2wpkh')
+        .describe('Type of new addresses and of change: p2wpkh (native segwit) or p2tr (Taproot)'),
+    })
+    .describe('On-chain wallet'),
   stream: z
     .strictObject({
       minDepth: integer(1, 100)

@@ -67,7 +67,7 @@ const output = object<Output>(outputFields);
 
 const ownInput = object<OwnInput>({
   ...spentFields,
-  path: object<OwnInput['path']>({ chain: z.literal([0, 1]), index: count }),
+  path: object<OwnInput['path']>({ chain: z.literal([0, 1]), index: count, isTaproot: z.literal(true).optional() }),
 });
 
 const contribution = object<Contribution>({
@@ -127,6 +127,7 @@ const construction = object<Construction>({
 const splice = object<Splice>({
   funding,
   transaction: ownTransaction,
+  spentOutputs: z.array(output).max(MAX_COUNT).optional(),
   isInitiator: z.boolean(),
   feeratePerKw: count,
   feeSat: amount,

@@ -2,7 +2,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
 import type { CoreParts } from '../../api/core-parts.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
-import { feeFor, INPUT_WEIGHT, P2WPKH_SCRIPT_LENGTH, transactionWeight } from '../../bitcoin/wallet/coin-selection.ts';
+import { feeFor, INPUT_WEIGHT, transactionWeight } from '../../bitcoin/wallet/coin-selection.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
@@ -139,7 +139,7 @@ export class MovePlanner {
       .slice(0, MAX_COINS);
     const coinsSat = coins.reduce((sum, { amountSat }) => sum + amountSat, 0n);
     // The wallet may divide its change into three coins.
-    const weight = transactionWeight(coins.length, [script.length, ...Array<number>(3).fill(P2WPKH_SCRIPT_LENGTH)]);
+    const weight = transactionWeight(coins.length, [script.length, ...Array<number>(3).fill(wallet.changeLength)]);
     const keptSat = maxOf(keepWalletSat, wallet.feeReserve().neededSat);
     return minOf(coinsSat, wallet.balance().confirmedSat) - keptSat - feeFor(weight, maxFeeratePerKw);
   }

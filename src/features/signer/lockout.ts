@@ -7,7 +7,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, toMsat, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import { feeOf, feerateOf, isWorthReplacing } from '../../bitcoin/sweep/fee-policy.ts';
-import { dustLimit, INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
+import { dustLimit, INPUT_WEIGHT, inputWeight } from '../../bitcoin/wallet/coin-selection.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../bitcoin/wallet/transaction-builder.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
@@ -127,11 +127,14 @@ export class WalletMover {
     const { wallet, store, feerates } = this.#context();
     const payout = { script: script ?? wallet.cold.scriptFor('lockout') ?? NOTHING, amountSat: 0n };
     const change = changeSat > 0n ? [{ script: wallet.payoutScript(), amountSat: changeSat }] : [];
-    const weight = unsignedTransaction([], [payout, ...change], 0).weight() + 10 + inputs.length * INPUT_WEIGHT;
+    const sequenced = inputs.map(({ txid, outputIndex }) => ({ txid, outputIndex, sequence: REPLACEABLE }));
+    const inputsWeight = wallet
+      .utxosSpentBy(unsignedTransaction(sequenced, [], 0))
+      .reduce((sum, utxo) => sum + inputWeight(utxo ?? {}), 0);
+    const weight = unsignedTransaction([], [payout, ...change], 0).weight() + 10 + inputsWeight;
     const feeSat = maxOf(feeOf(weight, feerates.estimatePerKw), minFeeSat(weight));
     const amountSat = sumOf(inputs.map((input) => wallet.utxoSat(input))) - changeSat - feeSat;
     if (amountSat < dustLimit(payout.script)) return;
-    const sequenced = inputs.map(({ txid, outputIndex }) => ({ txid, outputIndex, sequence: REPLACEABLE }));
     const transaction = unsignedTransaction(sequenced, [{ ...payout, amountSat }, ...change], 0);
     wallet.signInputs(transaction);
     store.putSpend(transaction.getId(), () => wallet.recordTransaction(transaction));

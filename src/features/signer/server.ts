@@ -1,3 +1,4 @@
+import { concat } from 'uint8arrays/concat';
 import { equals } from 'uint8arrays/equals';
 import type { NodeAddress } from '../../../protocols/gossip/node-address.ts';
 import type { StaticKey } from '../../../protocols/noise/handshake.ts';
@@ -49,7 +50,10 @@ export function serveSigner(signer: ValidatingSigner, options: SignerServerOptio
   /** Answers a connection's first message, and returns whether the signer serves that connection. */
   const greet = (connection: TowerConnection, isOwner: boolean, message: Uint8Array): boolean => {
     const fault = versionFault(LINK_VERSION, decodeGreeting(message).version);
-    connection.send(framesOf(encodeGreeting(isLockedOut())));
+    const account =
+      isOwner || fault !== undefined || isLockedOut() ? undefined : signer.context.keys.onchain.account(true)?.key;
+    const taprootAccount = account && concat([account.publicKey, account.chainCode]);
+    connection.send(framesOf(encodeGreeting(isLockedOut(), LINK_VERSION, taprootAccount)));
     if (isOwner) return fault === undefined;
     if (fault !== undefined) signer.alarms.raise('signer_refused', 'version', { message: fault });
     if (fault !== undefined || isLockedOut()) return false;

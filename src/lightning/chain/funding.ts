@@ -120,7 +120,7 @@ export class Funding {
     const waiting = new Set(wallet.ownChange().map(({ txid }) => txid));
     const request = { outputs: [output], feeratePerKw: output.feeratePerKw, reference: 'rehearsal', choice };
     try {
-      const { transaction } = wallet.dryRun(() => wallet.fundTransaction(request));
+      const { transaction } = wallet.dryRun(() => wallet.fundTransaction({ isInteractive: true, ...request }));
       return transaction.ins.some(({ hash }) => waiting.has(displayTxid(hash)));
     } catch (error) {
       if (error instanceof WalletError) return false;

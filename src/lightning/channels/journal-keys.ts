@@ -14,9 +14,11 @@ import {
 import { closingVariants } from '../../../machines/commitment/simple-closing-transaction.ts';
 import { decodeWitness } from '../../../machines/interactive/witnesses.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
+import { isKeyPathSignature } from '../../../protocols/crypto/taproot.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { decodeMessage, type Message, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { RemoteCommitmentToSign } from '../../bitcoin/keys/signer-api.ts';
+import type { SigningUtxo } from '../../bitcoin/wallet/transaction-builder.ts';
 import type { WireKeys } from './channel-wire.ts';
 
 /** Thrown when a journal entry does not match the result of the replay. */
@@ -97,7 +99,7 @@ export class JournalKeys {
         signSplice: (hash) => this.#signed(this.#sent('tx_signatures').sharedInputSignature, hash, this.#fundingPubkey),
         signChannelAnnouncement: (hash) => this.#signed(announcement().bitcoinSignature, hash, this.#fundingPubkey),
       },
-      onchain: { signInput: (hash) => this.#inputSigned(hash) },
+      onchain: { signInput: (hash, utxo) => this.#inputSigned(hash, utxo) },
     };
   }
 
@@ -155,9 +157,12 @@ export class JournalKeys {
    * Returns the signature and public key from the next witness in the recorded `tx_signatures`. The caller checks that
    * the public key matches the UTXO.
    */
-  #inputSigned(hash: Uint8Array): { signature: Uint8Array; publicKey: Uint8Array } {
+  #inputSigned(hash: Uint8Array, utxo: SigningUtxo): { signature: Uint8Array; publicKey: Uint8Array } {
     const witness = this.#sent('tx_signatures').witnesses[this.#inputsSigned++];
     const [encoded, publicKey = new Uint8Array()] = (witness && decodeWitness(witness)) ?? [];
+    // The witness of a Taproot input is the signature alone.
+    if (encoded?.length === 64 && isKeyPathSignature(encoded, hash, utxo.script))
+      return { signature: encoded, publicKey };
     const isSignature = encoded !== undefined && script.isCanonicalScriptSignature(encoded);
     const signature = isSignature ? script.signature.decode(encoded).signature : undefined;
     return { signature: this.#signed(signature, hash, publicKey), publicKey };

@@ -75,6 +75,7 @@ export function createChain(
     signer: signer.onchain,
     network: chainName,
     gapLimit: options.addressGap ?? 100,
+    addressType: options.addressType,
     reserveSat: () => reserve.neededSat(),
     enforcement: (heldSat) => reserve.enforcement(undefined, heldSat),
     maxFeeInputs: () => reserve.maxFeeInputs(),

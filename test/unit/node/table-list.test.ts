@@ -47,8 +47,13 @@ it('has a checksum, another check, or no funds that depend on it, for each table
 it('lists no table that a node lacks', () => {
   const tables = tablesAfter(MIGRATIONS);
   const listed = Object.keys({ ...NODE_CHECKSUMS, ...CHECKED_OTHERWISE, ...RECORDS });
-  // Only a node with a validating signer has the first two, and only a daemon the last.
-  expect(listed.filter((table) => !tables.includes(table))).toEqual(['signer_requests', 'signer_points', 'made_seeds']);
+  // Only a node with a validating signer has the first three, and only a daemon the last.
+  expect(listed.filter((table) => !tables.includes(table))).toEqual([
+    'signer_requests',
+    'signer_points',
+    'signer_taproot',
+    'made_seeds',
+  ]);
 });
 
 it('has a checksum for each table of a validating signer, apart from its log', () => {

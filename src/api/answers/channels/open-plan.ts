@@ -44,10 +44,12 @@ export function largestChannel(
 ): { readonly amountSat: Sat; readonly choice: UtxoChoice | undefined } {
   const { wallet, reserve, peers, options } = node;
   const { minFundingSatoshis, maxFundingSatoshis } = options.channelPolicy;
-  const { transaction, outputIndexes } = reserve.withNewChannels(1, () =>
-    wallet.dryRun(() => wallet.fundAll(FUNDING_SCRIPT, { reference: 'open plan', ...terms })),
-  );
   const mayBeDualFunded = nodeId !== undefined && peers.canFundTogether(nodeId);
+  const { transaction, outputIndexes } = reserve.withNewChannels(1, () =>
+    wallet.dryRun(() =>
+      wallet.fundAll(FUNDING_SCRIPT, { reference: 'open plan', isInteractive: mayBeDualFunded, ...terms }),
+    ),
+  );
   const marginSat = mayBeDualFunded ? feeFor(openingWeight(false), terms.feeratePerKw) : 0n;
   const amountSat = (transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n) - marginSat;
   if (amountSat < minFundingSatoshis) {

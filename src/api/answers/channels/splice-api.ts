@@ -162,7 +162,7 @@ function mostInSat(
     const { transaction, outputIndexes } = wallet.dryRun(() => {
       if (choice === undefined && wallet.reserve.htlcNeedSat(index) > 0n)
         wallet.reserveUtxos(wallet.reserve.keptUtxos(), 'kept for HTLCs');
-      return wallet.fundAll(FUNDING_SCRIPT, { feeratePerKw, reference: 'estimate', choice });
+      return wallet.fundAll(FUNDING_SCRIPT, { feeratePerKw, reference: 'estimate', choice, isInteractive: true });
     });
     const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
     return maxOf(sentSat - feeFor(SHARED_INPUT_WEIGHT, feeratePerKw), 0n);

@@ -30,7 +30,8 @@ function rememberedSigner(key: string, seed: () => Uint8Array, nodeKey?: Uint8Ar
       channel: (index) => remembered(channels, index, () => made.channel(index)),
       onchain: {
         ...made.onchain,
-        publicKey: (path) => remembered(publicKeys, `${path.chain}/${path.index}`, () => made.onchain.publicKey(path)),
+        publicKey: (path) =>
+          remembered(publicKeys, `${path.isTaproot}/${path.chain}/${path.index}`, () => made.onchain.publicKey(path)),
       },
     };
   });

@@ -2,11 +2,13 @@
 import type { MessageInitShape as Init } from '@bufbuild/protobuf';
 import * as pb from 'lightning/generated/lightning_pb.js';
 import { WalletKit } from 'lightning/generated/walletkit_pb.js';
+import { isP2tr } from '../../../../protocols/crypto/taproot.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { onchainBalance } from '../../../api/answers/overview-api.ts';
 import { readBlockTimes } from '../../../api/answers/transactions-api.ts';
 import { NeedsFullNodeError } from '../../../bitcoin/chain/errors.ts';
+import type { AddressType } from '../../../bitcoin/wallet/address-book.ts';
 import { addressOfScript, addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import type { Movement } from '../../../bitcoin/wallet/history.ts';
 import { STEPS_PER_SLICE } from '../../../common/runtime/slices.ts';
@@ -32,6 +34,14 @@ type RpcTransaction = Init<typeof pb.TransactionSchema>;
 function checkAccount(account: string): void {
   if (account !== '' && account !== 'default') throw failure(`account name '${account}' not found`);
 }
+
+/** A new address is also an unused one. */
+const ADDRESS_TYPES: ReadonlyMap<pb.AddressType, AddressType> = new Map([
+  [pb.AddressType.WITNESS_PUBKEY_HASH, 'p2wpkh'],
+  [pb.AddressType.UNUSED_WITNESS_PUBKEY_HASH, 'p2wpkh'],
+  [pb.AddressType.TAPROOT_PUBKEY, 'p2tr'],
+  [pb.AddressType.UNUSED_TAPROOT_PUBKEY, 'p2tr'],
+]);
 
 const SCRIPT_TYPES: readonly (readonly [RegExp, pb.OutputScriptType])[] = [
   [/^0014.{40}$/, pb.OutputScriptType.SCRIPT_TYPE_WITNESS_V0_PUBKEY_HASH],
@@ -108,7 +118,7 @@ function utxosOf(node: Node, account: string, minConfs: number, maxConfs: number
     .listUnspent('available')
     .filter(({ confirmations }) => confirmations >= minConfs && confirmations <= maxConfs)
     .map(({ txid, outputIndex, amountSat, address, confirmations }) => ({
-      addressType: pb.AddressType.WITNESS_PUBKEY_HASH,
+      addressType: isP2tr(scriptOf(node, address)) ? pb.AddressType.TAPROOT_PUBKEY : pb.AddressType.WITNESS_PUBKEY_HASH,
       address,
       amountSat,
       pkScript: hexOf(scriptOf(node, address)),
@@ -186,10 +196,9 @@ export const walletCalls: readonly Served[] = [
     fields: ['type', 'account'],
     async run({ type, account }, { ask }) {
       checkAccount(account);
-      // A new address is also an unused one.
-      if (type !== pb.AddressType.WITNESS_PUBKEY_HASH && type !== pb.AddressType.UNUSED_WITNESS_PUBKEY_HASH)
-        throw unsupported('type', 'the wallet has only addresses of the type WITNESS_PUBKEY_HASH (p2wkh)');
-      return { address: (await ask('newaddress', {})).address };
+      if (!ADDRESS_TYPES.has(type))
+        throw unsupported('type', 'expected WITNESS_PUBKEY_HASH (p2wkh) or TAPROOT_PUBKEY (p2tr)');
+      return { address: (await ask('newaddress', { type: ADDRESS_TYPES.get(type) })).address };
     },
   }),
   unary(pb.Lightning.method.sendCoins, 'POST /v1/transactions', 'onchain:write', {

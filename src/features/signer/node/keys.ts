@@ -1,11 +1,13 @@
 /** The keys of a node whose validating signer holds the seed: four secrets, and public keys for everything else. */
 import { concat } from 'uint8arrays/concat';
+import { equals } from 'uint8arrays/equals';
+import { taprootOutputKey } from '../../../../protocols/crypto/taproot.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { channelKeys } from '../../../../protocols/signer/messages.ts';
 import { decode } from '../../../../protocols/wire/codec.ts';
 import { ExtendedPublicKey } from '../../../bitcoin/keys/extended-key.ts';
-import type { AddressPath, ChannelPublicKeys, Signer } from '../../../bitcoin/keys/signer-api.ts';
+import type { AddressPath, ChannelPublicKeys, Signer, WalletAccount } from '../../../bitcoin/keys/signer-api.ts';
 import { hotSigner } from '../../../bitcoin/keys/signer.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { BLANK_SIGNATURE, blankKeys } from '../../../lightning/channels/channel-wire.ts';
@@ -24,6 +26,17 @@ const refuse = (what: string) => (): never => {
   throw unsupported(what);
 };
 
+interface Account extends WalletAccount {
+  readonly chains: readonly [ExtendedPublicKey, ExtendedPublicKey];
+}
+
+function accountOf(publicKey: Uint8Array, chainCode: Uint8Array): Account {
+  const key = new ExtendedPublicKey(publicKey, chainCode);
+  return { key, chains: [key.child(0), key.child(1)] };
+}
+
+const decodeAccount = (bytes: Uint8Array): Account => accountOf(bytes.slice(0, 33), bytes.slice(33));
+
 interface Points {
   readonly first: number;
   readonly points: readonly Uint8Array[];
@@ -40,17 +53,22 @@ export class RemoteKeys {
   readonly #spare = new Map<number, ChannelPublicKeys>();
   readonly #unsaved = new Set<number>();
   #database: Database | undefined;
+  #taproot: Account | undefined;
 
   constructor(pairing: Pairing) {
-    const account = new ExtendedPublicKey(pairing.walletKey, pairing.walletChainCode);
-    const chains = [account.child(0), account.child(1)] as const;
-    const publicKey = ({ chain, index }: AddressPath): Uint8Array => chains[chain].child(index).publicKey;
+    const account = accountOf(pairing.walletKey, pairing.walletChainCode);
+    const publicKey = ({ chain, index, isTaproot }: AddressPath): Uint8Array => {
+      if (!isTaproot) return account.chains[chain].child(index).publicKey;
+      if (this.#taproot === undefined) throw new TypeError("expected the signer's Taproot account");
+      return taprootOutputKey(this.#taproot.chains[chain].child(index).publicKey);
+    };
     const noStreams = refuse('stream channels');
     this.signer = {
       isRemote: true,
       ...hotSigner({ ...pairing, onionServiceKey: () => pairing.onionServiceKey }),
       onchain: {
         isRemote: true,
+        account: (isTaproot) => (isTaproot ? this.#taproot : account),
         publicKey,
         signInput: (_, path) => ({ signature: BLANK_SIGNATURE, publicKey: publicKey(path) }),
       },
@@ -72,6 +90,19 @@ export class RemoteKeys {
   /** Call this before the node loads its channels. */
   attach(database: Database): void {
     this.#database = database;
+    const stored = this.#storedTaprootAccount();
+    this.#taproot = stored && decodeAccount(stored);
+  }
+
+  /**
+   * Stores the signer's BIP86 account. It comes over the link, which the pairing authenticates, so that every pairing
+   * file works with Taproot.
+   */
+  takeTaprootAccount(bytes: Uint8Array): void {
+    const account = decodeAccount(bytes);
+    if (!equals(bytes, this.#storedTaprootAccount() ?? new Uint8Array()))
+      this.#database?.run('INSERT OR REPLACE INTO signer_taproot VALUES (1, ?)', bytes);
+    this.#taproot = account;
   }
 
   /** Returns the number of the first commitment whose point the node lacks. */
@@ -116,6 +147,10 @@ export class RemoteKeys {
 
   committed(): void {
     this.#unsaved.clear();
+  }
+
+  #storedTaprootAccount(): Uint8Array | undefined {
+    return this.#database?.get<{ account: Uint8Array }>('SELECT account FROM signer_taproot')?.account;
   }
 
   #pointsOf(channelIndex: number): Points | undefined {

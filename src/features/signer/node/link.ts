@@ -50,6 +50,8 @@ export interface SignerLinkOptions {
   readonly tasks: Tasks;
   /** Returns the request with which each connection begins. */
   readonly hello: () => Pending;
+  /** Called with `Greeting.taprootAccount`, before the signer's first reply. */
+  readonly onTaprootAccount?: (account: Uint8Array) => void;
   /** Called for each request that leaves the queue, whether the signer has accepted it or not. */
   readonly onSettled: (pending: Pending) => void;
   /** Called after each reply, and after each change of the state. */
@@ -160,9 +162,10 @@ export class SignerLink {
             if (message === undefined || fault !== undefined) return;
             if (isGreeted) return this.#hear(decode(reply, message));
             isGreeted = true;
-            const { version, isLockedOut } = decodeGreeting(message);
+            const { version, isLockedOut, taprootAccount } = decodeGreeting(message);
             fault = versionFault(version, LINK_VERSION) ?? (isLockedOut ? LOCKED_OUT : undefined);
             if (fault !== undefined) this.#lose(fault);
+            else if (taprootAccount !== undefined) this.#options.onTaprootAccount?.(taprootAccount);
           },
           onEnd: (reason) => void (fault === undefined && this.#lose(isGreeted ? reason : `${reason}; ${NO_GREETING}`)),
         };

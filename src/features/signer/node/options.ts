@@ -22,6 +22,10 @@ const migrations: readonly Migration[] = [
       ) STRICT;
     `,
   },
+  {
+    name: 'Taproot account',
+    sql: 'CREATE TABLE signer_taproot (id INTEGER PRIMARY KEY CHECK (id = 1), account BLOB NOT NULL) STRICT;',
+  },
 ];
 
 export interface SignerAccess {
@@ -33,7 +37,7 @@ export interface SignerAccess {
 
 const BLANK_WITNESS = toWitnessSignature(BLANK_SIGNATURE, SIGHASH_ALL);
 const isUnsigned = ({ ins }: Transaction): boolean =>
-  ins.some(({ witness: [first] }) => first && equals(first, BLANK_WITNESS));
+  ins.some(({ witness: [first] }) => first && (equals(first, BLANK_WITNESS) || equals(first, BLANK_SIGNATURE)));
 
 /**
  * Turns the options of a node into those of a node with a validating signer. Its wallet watches the signer's, and

@@ -73,6 +73,10 @@ export class LinkedSigner implements RemoteSigner {
       key: { publicKey: identity.nodeId, ecdh: (publicKey) => identity.ecdh(publicKey) },
       tasks: node.tasks.child(),
       hello: () => pendingOf({ type: 'channels' }, { onDone: (result) => this.#compare(decode(standings, result)) }),
+      onTaprootAccount(account) {
+        keys.takeTaprootAccount(account);
+        node.wallet.watchAddresses();
+      },
       onSettled: (pending) => this.#outbox.settled(pending),
       onChange: () => this.#changed(),
     });

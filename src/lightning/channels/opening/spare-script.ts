@@ -15,7 +15,8 @@ export class SpareScript {
   current(): Uint8Array {
     // A validating signer accepts only the owner's descriptor. When a close begins, `coldPayout` reserves an address.
     const cold = this.#wallet.isWatchOnly ? this.#wallet.cold.next() : undefined;
-    this.#script ??= (cold ?? this.#wallet.newAddress()).script;
+    // A peer without `option_shutdown_anysegwit` refuses a Taproot script (BOLT 2, "Closing Initiation: shutdown").
+    this.#script ??= (cold ?? this.#wallet.newAddress('p2wpkh')).script;
     return this.#script;
   }
 

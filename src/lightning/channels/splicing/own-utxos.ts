@@ -75,6 +75,7 @@ export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoR
   const { transaction, outputIndexes } = wallet.fundTransaction({
     outputs: [{ script, amountSat: amountSat + moreSat }],
     feeratePerKw,
+    isInteractive: true,
     reference: spliceReference(channel.index),
     // The wallet need not note the choice, since an RBF attempt of a contribution never adds inputs.
     choice: choice && { utxos: choice.utxos, isByOwner: false },
@@ -94,7 +95,7 @@ export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoR
         : 'this amount needs unconfirmed change';
       throw refused(`a ${name} can spend only confirmed UTXOs, but ${why}`);
     }
-    const path = { chain: coin.chain, index: coin.index };
+    const path = { chain: coin.chain, index: coin.index, ...(coin.isTaproot && { isTaproot: coin.isTaproot }) };
     return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
   });
   if (!wallet.reserve.sparesHtlcs([], channel.index))

@@ -3,13 +3,13 @@ import { inputsOf, type SpliceInputs, type SpliceSigning } from '../../../../mac
 import { fundingWitness } from '../../../../machines/commitment/funding.ts';
 import { decodeWitness, encodeWitness } from '../../../../machines/interactive/witnesses.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
-import type { ChannelSigner, OnchainSigner } from '../../../bitcoin/keys/signer-api.ts';
-import { signInputs } from '../../../bitcoin/wallet/transaction-builder.ts';
+import type { ChannelSigner } from '../../../bitcoin/keys/signer-api.ts';
+import { signInputs, type InputSigner } from '../../../bitcoin/wallet/transaction-builder.ts';
 
 /** The signers for a splice: the channel's funding key, and the keys of our wallet inputs. */
 export interface SpliceKeys {
   readonly channel: Pick<ChannelSigner, 'signSplice'>;
-  readonly onchain: Pick<OnchainSigner, 'signInput'>;
+  readonly onchain: InputSigner;
 }
 
 function signOurs(
@@ -21,6 +21,7 @@ function signOurs(
     inputs.transaction,
     inputs.coins.map((coin) => coin && { ...coin, ...coin.path }),
     keys.onchain,
+    signing.splice.spentOutputs,
   );
   return { ...inputs, signature: inputs.sharedSighash && keys.channel.signSplice(inputs.sharedSighash) };
 }
