@@ -15,6 +15,7 @@ import type { Backups, Recovery } from '../lightning/backup/backups.ts';
 import type { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
+import type { DepositWatch } from '../lightning/chain/deposit-watch.ts';
 import type { DualFundingWatch } from '../lightning/chain/dual-funding-watch.ts';
 import type { Funding } from '../lightning/chain/funding.ts';
 import type { OnchainResolver } from '../lightning/chain/onchain-resolver.ts';
@@ -145,6 +146,7 @@ export interface ChainParts {
   readonly closingScript: SpareScript;
   readonly feed: ChainFeed;
   readonly follower: ChainFollower;
+  readonly depositWatch: DepositWatch;
   readonly funding: Funding;
   readonly zeroConfWatch: ZeroConfWatch;
   readonly sweeper: Sweeper;

@@ -146,14 +146,6 @@ const known: readonly {
     hint: 'connect first: `runnel connect <node id>`, or `runnel connect <node id>@<host>:<port>`',
   },
   {
-    code: /^(insufficient_funds|fee_reserve|open_failed)$/,
-    message: /becomes spendable once a dual-funded channel confirms/,
-    kind: 'refused',
-    hint:
-      'wait for the funding transaction to confirm, or deposit more; `runnel pending` shows it, and `runnel bumpfee` ' +
-      'speeds it up',
-  },
-  {
     code: /^(insufficient_funds|open_failed|splice_refused)$/,
     message: /the chosen UTXOs have/,
     kind: 'refused',

@@ -25,6 +25,7 @@ import {
   sat,
   shortChannelId,
   stateValue,
+  txid,
   u64,
   unixMs,
 } from './fields.ts';
@@ -90,6 +91,13 @@ export const eventSchemas = {
     outpoint: outpoint.optional().meta({ description: 'Absent for an HTLC that is too small for an output' }),
     state: outputState.meta({ description: 'New state of the output' }),
     amountSat: sat,
+  }),
+  deposit: event('deposit', 'An unconfirmed deposit appeared, confirmed or left the mempool. Never take it as paid', {
+    txid,
+    amountSat: sat,
+    status: z.enum(['unconfirmed', 'confirmed', 'dropped']).meta({
+      description: '`dropped`: the deposit was replaced or evicted, or larger deposits have displaced it from the list',
+    }),
   }),
   payment: event('payment', 'A payment made progress, succeeded or failed', {
     paymentHash,
@@ -192,6 +200,7 @@ export const heardBy: Readonly<Record<EventType, readonly Right[]>> = {
   channel: ['read'],
   htlc: ['read'],
   output: ['read'],
+  deposit: ['read'],
   payment: ['read', 'pay', 'refund'],
   probe: ['read', 'pay'],
   alarm: ['read'],
@@ -214,6 +223,7 @@ export const eventSchema = z
     eventSchemas.channel,
     eventSchemas.htlc,
     eventSchemas.output,
+    eventSchemas.deposit,
     eventSchemas.payment,
     eventSchemas.probe,
     eventSchemas.alarm,

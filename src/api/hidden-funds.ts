@@ -41,7 +41,8 @@ export const eventWithoutFunds = (event: NodeEvent): NodeEvent =>
 
 export function errorWithoutFunds(error: unknown): unknown {
   const namesFunds =
-    error instanceof WalletError || (error instanceof RunnelError && error.details.receivableMsat !== undefined);
+    error instanceof WalletError ||
+    (error instanceof RunnelError && (error.details.receivableMsat ?? error.details.unspendable) !== undefined);
   if (!namesFunds) return error;
   const hint = 'a token with the `read` permission is told the full cause';
   return new ApiError(kindOf(error), error.code, textOfCode(error.code), { hint });

@@ -33,6 +33,8 @@ export interface OwnOption<In> {
   readonly help: string;
   /** The name of its value. A switch has none. */
   readonly value?: string;
+  /** The command first waits for the unconfirmed deposits that its transaction needs. */
+  readonly awaitsDeposit?: true;
   /** Runs in place of the command. Of several options that are given, the first in the entry counts. */
   run?(call: Call<In>): Promise<void>;
 }

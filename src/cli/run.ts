@@ -9,6 +9,7 @@ import { contract } from '../features/all/contract.ts';
 import { createClient, type Client, type ClientOptions, type Input } from '../sdk/client/client.ts';
 import { lookUpAliases } from './aliases.ts';
 import { isYes } from './ask.ts';
+import { awaitDeposit } from './await-deposit.ts';
 import type { Call, MethodCommand } from './command.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
@@ -64,9 +65,13 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
     },
   };
 
-  const transaction = asked.isConfirmed ? undefined : command.fee?.(asked.input);
-  const feeWarning = transaction && (await checkFee(transaction, call.client, asJson ? undefined : surroundings.ask));
   const chosen = Object.entries(command.options ?? {}).find(([key, { run }]) => run && key in asked.options);
+  const transaction = command.fee?.(asked.input);
+  if (transaction !== undefined && chosen?.[1].awaitsDeposit) await awaitDeposit(call, transaction);
+  const feeWarning =
+    transaction === undefined || asked.isConfirmed
+      ? undefined
+      : await checkFee(transaction, call.client, asJson ? undefined : surroundings.ask);
   const { run } = chosen?.[1] ?? command;
   await (run === undefined ? callAndPrint(command, call) : run(call));
   if (feeWarning !== undefined) surroundings.err(feeWarning);

@@ -67,6 +67,7 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
     rpc,
     clock,
     pollIntervalMs: config.chain.pollIntervalMs,
+    mempool: config.chain.ignoreMempool ? undefined : {},
     notices: zmqBlockNotices({
       rpc,
       rpcHost: options.host,

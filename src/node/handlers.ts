@@ -262,6 +262,7 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
     events.publish({ type: 'block', timeMs: clock.now(), height, hash });
   return {
     onBlock(block) {
+      parts.depositWatch.blockConnected(block);
       publish(block);
       funding.blockConnected(block);
       backups.blockConnected();

@@ -9,6 +9,7 @@ import { pendingApi } from '../api/answers/closing/pending-api.ts';
 import { failoverApi } from '../api/answers/failover-api.ts';
 import { feeEstimatesApi } from '../api/answers/fee-estimates-api.ts';
 import { feedApi } from '../api/answers/feed-api.ts';
+import { withFundsHint } from '../api/answers/funds-hints.ts';
 import { graphApi } from '../api/answers/graph-api.ts';
 import { infoApi } from '../api/answers/info-api.ts';
 import { messagesApi } from '../api/answers/messages-api.ts';
@@ -29,7 +30,7 @@ import { tipsApi } from '../api/answers/payments/tips-api.ts';
 import { peersApi } from '../api/answers/peers-api.ts';
 import { withReserveWarnings } from '../api/answers/reserve-warnings.ts';
 import { searchApi } from '../api/answers/search-api.ts';
-import { withSignerHints } from '../api/answers/signer-advice.ts';
+import { withSignerHint } from '../api/answers/signer-advice.ts';
 import { withSpendingKeys } from '../api/answers/spend-once.ts';
 import { tokensApi } from '../api/answers/tokens-api.ts';
 import { towersApi } from '../api/answers/towers-api.ts';
@@ -87,6 +88,25 @@ export function nodeApi(node: Node): NodeApi {
     ...tokensApi(node),
   });
   const all: NodeApi = Object.assign({}, api, ...Object.values(node.features).map((feature) => feature.api));
-  const limited = node.remoteSigner === undefined ? all : withSignerHints(node.remoteSigner.limit(all));
-  return gatedApi(awaitingChain(node.waking, limited), node.gate);
+  const advised = withErrors(node.remoteSigner?.limit(all) ?? all, (error) => {
+    const explained = withFundsHint(node, error);
+    return node.remoteSigner === undefined ? explained : withSignerHint(explained);
+  });
+  return gatedApi(awaitingChain(node.waking, advised), node.gate);
+}
+
+/** Passes the errors of all methods through `reword`. */
+function withErrors(api: NodeApi, reword: (error: unknown) => unknown): NodeApi {
+  const methods = Object.entries(api) as [string, (...input: unknown[]) => Promise<unknown>][];
+  const wrapped = methods.map(([name, method]) => [
+    name,
+    async (...input: unknown[]): Promise<unknown> => {
+      try {
+        return await method(...input);
+      } catch (error) {
+        throw reword(error);
+      }
+    },
+  ]);
+  return Object.fromEntries(wrapped) as NodeApi;
 }

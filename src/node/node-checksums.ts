@@ -21,7 +21,7 @@ export const CHANNEL_AND_WALLET_CHECKSUMS: ChecksumRules = {
   wallet_inputs: { afterCorrection: RECOMPUTE_SPENT },
   wallet_outputs: { afterCorrection: RECOMPUTE_SPENT },
   ...allRows('wallet_parents', 'wallet_recorded', 'wallet_replaceable', 'wallet_reservations'),
-  ...allRows('wallet_chosen', 'wallet_frozen', 'wallet_spending_keys'),
+  ...allRows('wallet_chosen', 'wallet_frozen', 'wallet_spending_keys', 'wallet_deposit_bumps'),
   ...allRows('wallet_cold_addresses', 'wallet_cold_outputs', 'wallet_cold_purposes'),
 };
 

@@ -77,6 +77,7 @@ export class NodeLifecycle {
     // then, the announcer does not know our channels.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     this.#parts.bridge?.start();
+    this.#parts.depositWatch.start(signal);
     void backups.reachPeers();
     compactOldRows(options.database, this.#parts.tasks, options.logger);
     this.#parts.database.checkRegularly(this.#parts.tasks, options);

@@ -48,8 +48,8 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const IN_WARMUP = -28;
 const CLOSED = 'this node has closed the connection';
 
-/** These calls are gathered into batches, since gossip makes them by the hundred. */
-const GATHERED: ReadonlySet<string> = new Set(['getblockchaininfo', 'getblockhash', 'gettxout']);
+/** These calls are gathered into batches, since gossip and the mempool watch make many at once. */
+const GATHERED: ReadonlySet<string> = new Set(['getblockchaininfo', 'getblockhash', 'gettxout', 'getrawtransaction']);
 
 const answerSchema = z.object({
   result: z.unknown(),

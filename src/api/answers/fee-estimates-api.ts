@@ -11,10 +11,12 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { closingFeerate } from '../../lightning/fees/feerates.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { checkDepositAwaited } from './channels/open-advice.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
 import { FUNDING_SCRIPT, largestChannel } from './channels/open-plan.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
 import { planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-api.ts';
+import { planDepositBump } from './closing/bump-deposit.ts';
 import { waitingTxid } from './closing/close-api.ts';
 import { forcedCost, ownCommitment } from './closing/pending-api.ts';
 import { BUMP_TARGET_BLOCKS } from './closing/raise-fee.ts';
@@ -79,6 +81,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   }: Input<'estimatefee'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(FUNDING_TARGET_BLOCKS));
     const terms = { feeratePerKw: feerate, needsChange: false, choice: choiceOf(utxos) };
+    if (terms.choice === undefined) checkDepositAwaited(node, givenSat, numChannels, feerate);
     const { amountSat, choice } =
       givenSat === undefined ? largestChannel(node, terms) : { amountSat: givenSat, ...terms };
     const share = amountSat / BigInt(numChannels);
@@ -118,6 +121,8 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
       const estimate = estimateReplacement(node, spliced, txid, feerate);
       return { ...estimate, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     }
+    const ofDeposit = await planDepositBump(node, txid, feerate);
+    if (ofDeposit !== undefined) return { feeSat: ofDeposit.feeSat, amountSat: ofDeposit.output.amountSat };
     const sweep = await sweeper.estimateRaise(txid, feerate);
     if (sweep !== undefined) {
       return rehearsed(() => {

@@ -10,6 +10,7 @@ import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf } from './closing/pending-api.ts';
 import { coverOf } from './cover-view.ts';
+import { depositMark } from './deposit-notes.ts';
 import { graphSyncOf } from './info-api.ts';
 import { riskView } from './risk-view.ts';
 import { signerMark } from './signer-advice.ts';
@@ -80,21 +81,26 @@ export function overviewOf(node: ApiNode): Overview {
  * The wallet's balance, and how much of it is reserved for fees. A dual funding counts as any other: its UTXOs are
  * spent, its change is unconfirmed, and `channelBalances` has the rest.
  */
-export function onchainBalance(node: Pick<ApiNode, 'wallet' | 'channels' | 'remoteSigner'>): Overview['onchain'] {
+export function onchainBalance(
+  node: Pick<ApiNode, 'wallet' | 'channels' | 'remoteSigner' | 'depositWatch'>,
+): Overview['onchain'] {
   const { wallet, channels } = node;
   const balance = wallet.balance({ withFrozen: true });
   const frozenSat = wallet.frozenSat();
   const { coinsSat, changeSat } = awaitedSums(channels, wallet);
+  const unconfirmedDepositsSat = wallet.deposits.totalSat();
   const reserve = wallet.feeReserve();
   const warning = feeReserveWarning(reserve);
   return {
     ...balance,
-    unconfirmedSat: balance.unconfirmedSat + changeSat,
+    unconfirmedSat: balance.unconfirmedSat + changeSat + unconfirmedDepositsSat,
+    ...(unconfirmedDepositsSat > 0n && { unconfirmedDepositsSat }),
     reservedSat: balance.reservedSat - coinsSat,
     ...(frozenSat > 0n && { frozenSat }),
     reservedForFeesSat: reserve.neededSat,
     ...(warning !== undefined && { warning }),
     ...signerMark(node),
+    ...depositMark(node),
   };
 }
 

@@ -10,7 +10,9 @@ import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { slotsWarning } from '../../lightning/fees/htlc-slots.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { isAllowed } from '../rights.ts';
 import type { Token } from '../tokens/token.ts';
+import { withDeposits } from './deposit-notes.ts';
 import { inboundNotes } from './inbound-warning.ts';
 import { signerMark } from './signer-advice.ts';
 
@@ -26,7 +28,7 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
   const inFlightSat = reserve.inFlightSat();
   const risk =
     inFlightSat === 0n ? '' : `, and a peer that force closes could steal HTLCs of ${formatSat(inFlightSat)}`;
-  const { unconfirmedSat } = wallet.balance();
+  const unconfirmedSat = wallet.balance().unconfirmedSat + wallet.deposits.totalSat();
   const pending =
     after.availableSat + unconfirmedSat < after.neededSat
       ? ''
@@ -39,7 +41,12 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
 }
 
 /** Warns if the wallet could not pay for the claims that a force close of the channel makes necessary. */
-export function forceCloseWarning({ wallet, reserve, remoteSigner }: ApiNode, channel: LiveChannel): Warned {
+export function forceCloseWarning(node: ApiNode, channel: LiveChannel): Warned {
+  const { reserveWarning } = claimsWarning(node, channel);
+  return reserveWarning === undefined ? {} : { reserveWarning: withDeposits(node, reserveWarning) };
+}
+
+function claimsWarning({ wallet, reserve, remoteSigner }: ApiNode, channel: LiveChannel): Warned {
   const { feeSat, htlcs } = reserve.forceClose(channel);
   const { availableSat } = wallet.feeReserve();
   if (htlcs.length === 0) return formatRulesOf(channel.data).hasFeerate ? {} : zeroFeeWarning(feeSat, availableSat);
@@ -100,7 +107,10 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
         `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce ` +
         `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to ` +
         `${depositAddress(node.remoteSigner !== undefined)}, or ${node.unbackedLimit.hasAny ? 'run `runnel confirmloss`' : 'raise channel.max_unbacked_sat'}`;
-      return { ...result, reserveWarning };
+      return {
+        ...result,
+        reserveWarning: isAllowed(caller, ['read']) ? withDeposits(node, reserveWarning) : reserveWarning,
+      };
     };
   return {
     ...api,

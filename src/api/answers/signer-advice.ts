@@ -4,7 +4,6 @@ import { adviceOn, alarmAdvice, SIGNER_CHAIN_ADVICE } from '../../common/alarms/
 import type { Alarm, AlarmCode } from '../../common/alarms/alarms.ts';
 import { isChainAlarm } from '../../common/alarms/chain-alarms.ts';
 import { depositAddress } from '../../common/deposit-address.ts';
-import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError, hintOf, kindOf } from '../errors.ts';
 
@@ -38,22 +37,8 @@ export function adviceWithSigner(alarm: Alarm): string {
 }
 
 /** Corrects the deposit address in the hints of errors, which come from parts that know nothing of a signer. */
-export function withSignerHints(api: NodeApi): NodeApi {
-  const methods = Object.entries(api) as [string, (...input: unknown[]) => Promise<unknown>][];
-  const corrected = methods.map(([name, method]) => [
-    name,
-    async (...input: unknown[]): Promise<unknown> => {
-      try {
-        return await method(...input);
-      } catch (error) {
-        throw error instanceof RunnelError ? withSignerHint(error) : error;
-      }
-    },
-  ]);
-  return Object.fromEntries(corrected) as NodeApi;
-}
-
-function withSignerHint(error: RunnelError): RunnelError {
+export function withSignerHint(error: unknown): unknown {
+  if (!(error instanceof RunnelError)) return error;
   const given = hintOf(error) ?? '';
   const hint = withSignersAddress(given);
   if (hint === given) return error;

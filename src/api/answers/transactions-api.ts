@@ -9,6 +9,7 @@ import { ApiError } from '../errors.ts';
 import { transactionsOf, transactionsOfChannels, type ChannelTransactions } from './channels/channel-transactions.ts';
 import { punisherOf } from './closing/punisher.ts';
 import { sweepFees } from './closing/sweep-fees.ts';
+import { depositMark } from './deposit-notes.ts';
 import { findChannel } from './refs/find-channel.ts';
 import { findWalletTransaction } from './refs/find-transaction.ts';
 import { signerMark } from './signer-advice.ts';
@@ -26,7 +27,7 @@ export function transactionsApi(node: ApiNode): Pick<NodeApi, 'transactions' | '
   return {
     transactions: async ({ since, until, channel, limit = DEFAULT_LIMIT, offset = 0, cursor }) => {
       await readBlockTimes(node, since !== undefined || until !== undefined);
-      const { total, movements, next } = node.wallet.history.page({
+      const { total, movements, next } = node.wallet.deposits.page(node.wallet.history, {
         limit,
         offset,
         cursor,
@@ -35,10 +36,15 @@ export function transactionsApi(node: ApiNode): Pick<NodeApi, 'transactions' | '
         untilMs: until !== undefined && until < node.options.clock.now() ? until : undefined,
         txids: channel === undefined ? undefined : [...transactionsOf(node, findChannel(node, channel)).roles.keys()],
       });
-      return { total, transactions: viewsOf(movements), ...signerMark(node), ...(next !== undefined && { next }) };
+      const marks = { ...signerMark(node), ...depositMark(node) };
+      return { total, transactions: viewsOf(movements), ...marks, ...(next !== undefined && { next }) };
     },
     labeltx: async ({ txid: ref, label }) => {
       const txid = findWalletTransaction(node.wallet, ref);
+      if (node.wallet.deposits.get(txid) !== undefined)
+        throw new ApiError('refused', 'transaction_unknown', `the deposit ${txid} is unconfirmed`, {
+          hint: 'label it once it confirms, since its sender can still replace it',
+        });
       if (!node.wallet.history.setLabel(txid, label === '' ? undefined : label))
         throw new ApiError('notFound', 'transaction_unknown', `the wallet has no transaction ${txid}`, {
           hint: '`runnel transactions` lists them',

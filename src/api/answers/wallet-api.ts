@@ -10,11 +10,13 @@ import { channelBalances } from './channels/channel-balances.ts';
 import { channelSplicedBy, replaceSplice } from './channels/replace-splice.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
 import { raiseFee } from './closing/raise-fee.ts';
+import { depositMark } from './deposit-notes.ts';
 import { onchainBalance } from './overview-api.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
 import { choiceOf } from './refs/find-utxos.ts';
 import { riskView } from './risk-view.ts';
 import { ADDRESS_WARNING, signerMark } from './signer-advice.ts';
+import { explainFunds } from './unspendable.ts';
 
 /** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
 export const WITHDRAW_TARGET_BLOCKS = 6;
@@ -61,20 +63,26 @@ export function walletApi(
         address,
         ...(isReused && { reused: true }),
         ...(node.remoteSigner && { addressWarning: ADDRESS_WARNING }),
+        ...depositMark(node),
       };
     },
     descriptors: async () => ({ descriptors: node.wallet.descriptors() }),
-    balance: async ({ risk }) => ({
-      onchain: onchainBalance(node),
-      channels: channelBalances(node),
-      risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
-    }),
+    balance: async ({ risk }) => {
+      const unspendable = explainFunds(node);
+      return {
+        onchain: onchainBalance(node),
+        channels: channelBalances(node),
+        risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
+        ...(unspendable.length > 0 && { unspendable }),
+      };
+    },
     utxos: async () => ({
-      utxos: node.wallet.listUnspent().map(({ txid, outputIndex, ...rest }) => ({
+      utxos: [...node.wallet.listUnspent(), ...node.wallet.listDeposits()].map(({ txid, outputIndex, ...rest }) => ({
         outpoint: outpointText({ txid, outputIndex }),
         ...rest,
       })),
       ...signerMark(node),
+      ...depositMark(node),
     }),
     confirmloss: async () => ({ lostSat: node.unbackedLimit.confirm(), maxUnbackedSat: node.unbackedLimit.sat }),
     freezeutxo: async ({ utxos }) => {

@@ -5,6 +5,7 @@ import { method } from '../method.ts';
 import { ADDRESS, INVOICE } from './examples.ts';
 import { exampleInvoice, invoiceTerms, newInvoice } from './invoices.ts';
 import { offerId } from './offer-fields.ts';
+import { depositNote } from './unspendable.ts';
 import { addressWarning } from './wallet.ts';
 
 const { amountMsat, price, description, expirySeconds, label } = invoiceTerms;
@@ -35,6 +36,7 @@ export const receiveMethods = {
       uri: z.string().meta({ description: 'Link to show to the payer: bitcoin:…' }),
       address: z.string().meta({ description: 'On-chain address' }),
       addressWarning,
+      depositNote,
       offer: z.string().optional().meta({ description: 'Offer: lno1…' }),
       offerProblem: z.string().optional().meta({ description: 'Why the node could not create an offer' }),
     }),

@@ -24,6 +24,7 @@ import { keyFlag, spendingKey } from './idempotency.ts';
 import { label } from './labels.ts';
 import { history, pageEnd, skippedRows } from './lists.ts';
 import { risk } from './risk.ts';
+import { depositNote, unspendable } from './unspendable.ts';
 import { addUtxos, chosenUtxos, freezeMethods, utxoFlag } from './utxo-choice.ts';
 
 export const hasSigner = z.literal(true).optional().meta({
@@ -37,7 +38,10 @@ export const addressWarning = z.string().optional().meta({
 
 export const onchainBalance = z.object({
   confirmedSat: sat.meta({ description: 'Confirmed balance, including `reservedForFeesSat`, which cannot be spent' }),
-  unconfirmedSat: sat.meta({ description: 'Balance in unconfirmed transactions, such as change' }),
+  unconfirmedSat: sat.meta({ description: 'Balance in unconfirmed transactions, such as deposits and change' }),
+  unconfirmedDepositsSat: sat.optional().meta({
+    description: 'Part of `unconfirmedSat` that is in deposits, which their senders can still replace; absent if none',
+  }),
   immatureSat: sat.meta({ description: 'Balance from mining rewards younger than 100 blocks, not yet spendable' }),
   reservedSat: sat.meta({ description: 'Balance locked for transactions that are being built' }),
   frozenSat: sat.optional().meta({ description: 'Part of these balances that is in frozen UTXOs; absent if none' }),
@@ -49,6 +53,7 @@ export const onchainBalance = z.object({
     .optional()
     .meta({ description: 'Present if the confirmed balance is below the required fee reserve' }),
   hasSigner,
+  depositNote,
 });
 
 const balance = z
@@ -65,6 +70,7 @@ const balance = z
       closingMsat: msat.meta({ description: 'Our balance in channels that are closing, not yet in the wallet' }),
     }),
     risk: risk.optional(),
+    unspendable: z.array(unspendable).optional().meta({ description: 'Absent if all on-chain funds can be spent' }),
   })
   .meta({ id: 'Balance' });
 
@@ -138,6 +144,7 @@ export const walletMethods = {
       address: z.string(),
       reused: z.boolean().optional().meta({ description: 'Present if the node has given this address out before' }),
       addressWarning,
+      depositNote,
     }),
     cli: { args: ['type'], qr: 'address', example: 'runnel newaddress p2tr' },
     example: { input: {}, output: { address: ADDRESS } },
@@ -209,7 +216,7 @@ export const walletMethods = {
     http: { method: 'GET', path: '/v1/wallet/utxos' },
     needs: ['read'],
     input: z.strictObject({}),
-    output: z.object({ utxos: z.array(utxo), hasSigner, ...skippedRows }),
+    output: z.object({ utxos: z.array(utxo), hasSigner, depositNote, ...skippedRows }),
     cli: { args: [], example: 'runnel utxos' },
     example: {
       input: {},
@@ -247,7 +254,7 @@ export const walletMethods = {
       channel: channelRef.optional().meta({ description: 'Only transactions of this channel' }),
       ...history,
     }),
-    output: z.object({ total: count, transactions: z.array(transaction), hasSigner, ...pageEnd }),
+    output: z.object({ total: count, transactions: z.array(transaction), hasSigner, depositNote, ...pageEnd }),
     cli: { args: [], example: 'runnel transactions --since 2026-12-01' },
     example: {
       input: { limit: 1 },
@@ -354,7 +361,8 @@ export const walletMethods = {
       'The funding transaction of a dual-funded channel is replaced in the same way, by either side that contributed ' +
       'inputs.\n\n' +
       'A cooperative close is replaced by RBF if the peer supports option_simple_close and signs the replacement. ' +
-      'This node then pays the whole fee. Other funding and closing transactions are fee-bumped by CPFP.',
+      'This node then pays the whole fee. Other funding and closing transactions are fee-bumped by CPFP.\n\n' +
+      'A deposit is fee-bumped by CPFP. The fee comes from the deposit alone, and may take at most half of it.',
     http: { method: 'POST', path: '/v1/wallet/bumpfee', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({

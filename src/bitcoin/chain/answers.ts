@@ -7,6 +7,7 @@ import { BlockPrunedError, ChainAnswerError, ChainRpcError } from './errors.ts';
 
 /** bitcoind's generic error code, used when no specific code applies. */
 const MISC_ERROR = -1;
+export const NOT_FOUND = -5;
 
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/);
 const heightSchema = z.number().int().min(0).max(0x7fffffff);
@@ -65,6 +66,13 @@ export const answers = {
   anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
   smartFee: z.object({ feerate: z.number().optional() }),
   mempoolInfo: z.object({ mempoolminfee: z.number() }),
+  /** A schema for each of 100,000 txids would cost more than the rest of the mempool watch. */
+  txids: z.custom<string[]>((list) => Array.isArray(list) && list.every((txid) => typeof txid === 'string')),
+  mempoolEntry: z.object({
+    vsize: z.int().positive(),
+    ancestorsize: z.int().positive(),
+    fees: z.object({ base: z.number().min(0), ancestor: z.number().min(0) }),
+  }),
   /** The response of Bitcoin Knots to `getmempoolinfo`. */
   trucPolicy: z.object({ truc_policy: z.string().optional() }),
   /** The response to `testmempoolaccept`. */
@@ -92,6 +100,16 @@ export async function ask<T>(
   const problems = result.error.issues.map(({ path, message }) => `${path.join('.') || 'answer'}: ${message}`);
   const message = `the chain backend's response to ${method} is not a valid bitcoind response: ${problems.join('; ')}`;
   throw new ChainAnswerError(message, { method });
+}
+
+/** Returns the call's result, or undefined if the call fails with `rpcCode`. */
+export async function missingAs<T>(rpcCode: number, call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof ChainRpcError && error.rpcCode === rpcCode) return undefined;
+    throw error;
+  }
 }
 
 /**

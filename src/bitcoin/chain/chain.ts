@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Mempool } from './mempool.ts';
 
 /**
  * The interface to bitcoind's JSON-RPC. `RpcChain` implements `Chain` on top of it.
@@ -87,6 +88,8 @@ export interface Chain {
    * transaction.
    */
   readonly light?: LightBackend | undefined;
+  /** Absent in light mode, and if the owner has turned the mempool watch off. */
+  readonly mempool?: Pick<Mempool, 'watch' | 'entry'> | undefined;
   /** Returns the network's name in `getblockchaininfo`: 'regtest', 'signet', 'test', 'testnet4' or 'main'. */
   network(): Promise<string>;
   tip(): Promise<BlockRef>;

@@ -4,7 +4,7 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { btcToSat } from './amounts.ts';
-import { answers, ask, fetchBlock, type TxOut } from './answers.ts';
+import { answers, ask, fetchBlock, missingAs, NOT_FOUND, type TxOut } from './answers.ts';
 import { backendVersion, CORE_31, CORE_32 } from './backend-version.ts';
 import type { Block, BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
 import {
@@ -15,6 +15,7 @@ import {
   FeeEstimateUnavailableError,
 } from './errors.ts';
 import { followChain, type BlockNotices, type Following } from './follower.ts';
+import { Mempool, type MempoolOptions } from './mempool.ts';
 import { causeOf, MISSING_INPUTS, type Refusal, UNEVALUATED } from './package-refusal.ts';
 
 export const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
@@ -27,7 +28,6 @@ export const REGTEST_FALLBACK_FEERATE_PER_KW = 1_000;
 const REMEMBERED_BLOCKS = 64;
 
 /** bitcoind's RPC error codes. */
-const NOT_FOUND = -5;
 const INVALID_PARAMETER = -8;
 const TRANSACTION_ERROR = -25;
 const TRANSACTION_REJECTED = -26;
@@ -69,10 +69,13 @@ export interface RpcChainOptions {
   readonly notices?: BlockNotices | undefined;
   /** Called on each `refresh`. */
   readonly onRefresh?: () => void;
+  /** With this, the chain has a `mempool`. */
+  readonly mempool?: Pick<MempoolOptions, 'nextChange'> | undefined;
 }
 
 /** Implements `Chain` on top of any `ChainRpc`. The backend can be bitcoind or Runnel's embedded regtest chain. */
 export class RpcChain implements Chain {
+  readonly mempool: Mempool | undefined;
   readonly #options: RpcChainOptions;
   /** Caches the txids of recently requested blocks, since gossip validation looks up many outputs in the same block. */
   readonly #blockTxids = new Map<string, Promise<readonly string[]>>();
@@ -82,6 +85,8 @@ export class RpcChain implements Chain {
   constructor(options: RpcChainOptions) {
     this.#options = options;
     this.#version = backendVersion(options.rpc, options.clock);
+    const { rpc, clock, pollIntervalMs = DEFAULT_POLL_INTERVAL_MS, mempool } = options;
+    this.mempool = mempool && new Mempool({ rpc, clock, pollIntervalMs, ...mempool });
   }
 
   async network(): Promise<string> {
@@ -337,16 +342,6 @@ function perKw(btcPerKvb: number): number {
 
 function saysAlreadyThere(message: string): boolean {
   return ALREADY_THERE.some((reason) => message.startsWith(reason));
-}
-
-/** Returns the call's result, or undefined if the call fails with `rpcCode`. */
-async function missingAs<T>(rpcCode: number, call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof ChainRpcError && error.rpcCode === rpcCode) return undefined;
-    throw error;
-  }
 }
 
 function outputOf(outpoint: string, { value, scriptPubKey, confirmations }: TxOut): UnspentOutput {

@@ -1,6 +1,7 @@
 /** The owner's control over single UTXOs: which are frozen, and which a transaction is to spend. */
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
+import type { Deposits } from './deposits.ts';
 import { WalletError } from './errors.ts';
 import { outpointText, type Outpoint, type Utxo } from './records.ts';
 import type { WalletStore } from './store.ts';
@@ -28,8 +29,10 @@ export class CoinControl {
   readonly #database: Database;
   readonly #store: WalletStore;
   readonly #utxoSet: UtxoSet;
+  readonly #deposits: Deposits;
 
-  constructor(database: Database, store: WalletStore, utxoSet: UtxoSet) {
+  constructor(database: Database, store: WalletStore, utxoSet: UtxoSet, deposits: Deposits) {
+    this.#deposits = deposits;
     this.#database = database;
     this.#store = store;
     this.#utxoSet = utxoSet;
@@ -79,6 +82,7 @@ export class CoinControl {
       const utxo = unspent.get(text);
       if (utxo?.reference !== undefined) throw refusal(outpoint, 'reserved');
       if (utxo !== undefined) return utxo;
+      if (this.#deposits.unspent().some((each) => outpointText(each) === text)) throw refusal(outpoint, 'unconfirmed');
       if (this.#store.output(outpoint) === undefined) throw refusal(outpoint, 'unknown');
       throw refusal(outpoint, this.#store.transaction(outpoint.txid)?.conflicted === true ? 'replaced' : 'spent');
     });

@@ -168,7 +168,7 @@ export function selectExactly(
   throw new WalletError(
     'insufficient_funds',
     `the chosen UTXOs have ${formatSat(availableSat)}, and the transaction needs ${formatSat(neededSat)} (${formatSat(amountSat)}${rest})`,
-    { neededSat, amountSat, availableSat },
+    { neededSat, amountSat, availableSat, isChosen: true },
   );
 }
 
@@ -249,7 +249,7 @@ function insufficientFunds(
   return new WalletError(
     'insufficient_funds',
     `the wallet can spend ${formatSat(availableSat)} now, and needs ${formatSat(neededSat)} (${formatSat(amountSat)} and the fee)`,
-    { neededSat, amountSat, availableSat },
+    { neededSat, amountSat, availableSat, feeratePerKw },
   );
 }
 

@@ -84,16 +84,13 @@ export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): stri
 
 /**
  * Builds the error for a payment that would dip into the wallet's fee reserve. `sendableSat` is the largest amount that
- * can be sent instead.
+ * can be sent instead, and `neededSat` is the payment with its fee.
  */
-export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = false): WalletError {
-  const advice = hasChange
-    ? 'deposit more, or wait until the change of earlier transactions confirms,'
-    : 'deposit more';
+export function reserveError(reserveSat: Sat, sendableSat: Sat, neededSat?: Sat): WalletError {
   return new WalletError(
     'fee_reserve',
     `the wallet keeps ${formatSat(reserveSat)} to pay fees when channels close (channel.fee_reserve_sat, or more if the HTLCs in flight need it): ` +
-      `${sendableSat > 0n ? `at most ${formatSat(sendableSat)}` : 'nothing'} can be sent now; ${advice} to send more`,
-    { reserveSat, sendableSat },
+      `${sendableSat > 0n ? `at most ${formatSat(sendableSat)}` : 'nothing'} can be sent now`,
+    { reserveSat, sendableSat, ...(neededSat !== undefined && { neededSat }) },
   );
 }

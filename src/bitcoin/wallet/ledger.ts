@@ -1,11 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Block, BlockRef, ChainEvent } from '../chain/chain.ts';
 import type { AddressBook } from './address-book.ts';
 import { WalletError } from './errors.ts';
 import type { Parents } from './parents.ts';
-import type { Outpoint, StoredTransaction } from './records.ts';
+import { outpointsSpentBy, type StoredTransaction } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { WalletStore } from './store.ts';
 
@@ -111,7 +110,9 @@ export class Ledger {
    * an invalidated transaction are invalidated too.
    */
   #markConflicts(transaction: Transaction, height: number): void {
-    const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
+    const rivals = new Set(
+      outpointsSpentBy(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)),
+    );
     // Remove the transaction itself from the list of conflicts (`rivals`). Skip this step if the list is empty, because
     // computing the txid of every transaction in the block would be slow.
     if (rivals.size > 0) rivals.delete(transaction.getId());
@@ -145,7 +146,7 @@ export class Ledger {
    * as a result.
    */
   #put(transaction: Transaction, blockHeight: number | undefined, isCoinbase: boolean): boolean {
-    const inputs = isCoinbase ? [] : outpoints(transaction);
+    const inputs = isCoinbase ? [] : outpointsSpentBy(transaction);
     const spent = inputs.map((outpoint) => this.#store.output(outpoint)?.amountSat);
     const outputs = this.#ownOutputs(transaction);
     if (outputs.length === 0 && spent.every((amount) => amount === undefined)) return false;
@@ -185,11 +186,4 @@ function feeOf(transaction: Transaction, spent: readonly (Sat | undefined)[]): S
     feeSat += amount;
   }
   return feeSat;
-}
-
-function outpoints(transaction: Transaction): Outpoint[] {
-  return transaction.ins.map(({ hash, index }) => ({
-    txid: displayTxid(hash),
-    outputIndex: index,
-  }));
 }

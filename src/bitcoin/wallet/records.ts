@@ -1,3 +1,5 @@
+import type { Transaction } from 'bitcoinjs-lib';
+import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { AddressPath } from '../keys/signer-api.ts';
 
@@ -22,6 +24,9 @@ export interface Outpoint {
 }
 
 export const outpointText = ({ txid, outputIndex }: Outpoint): string => `${txid}:${outputIndex}`;
+
+export const outpointsSpentBy = ({ ins }: Transaction): Outpoint[] =>
+  ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
 
 /** The inverse of `outpointText`. */
 export const parseOutpoint = (text: string): Outpoint => ({

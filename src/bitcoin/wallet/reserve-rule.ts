@@ -23,7 +23,7 @@ export interface Spending {
 
 type ReserveOptions = Pick<
   WalletOptions,
-  'database' | 'reserveSat' | 'reserveFeeratePerKw' | 'enforcement' | 'maxFeeInputs' | 'awaitedChangeSat'
+  'database' | 'reserveSat' | 'reserveFeeratePerKw' | 'enforcement' | 'maxFeeInputs'
 >;
 
 /**
@@ -217,18 +217,6 @@ export class ReserveRule {
     if (leftSat >= reserveSat || this.worthSat(left) >= this.worthSat(all)) return;
     const message = `freezing would leave ${formatSat(leftSat)} of the ${formatSat(reserveSat)} that the wallet keeps to pay fees when channels close: freeze less, or deposit more first`;
     throw new WalletError('fee_reserve', message, { reserveSat });
-  }
-
-  /**
-   * Adds a hint to an error about insufficient funds. The hint says how much change will become spendable once our
-   * pending dual-funded channels confirm.
-   */
-  explained(error: WalletError): WalletError {
-    const isShort = error.code === 'insufficient_funds' || error.code === 'fee_reserve';
-    const awaitedChangeSat = isShort ? (this.#options.awaitedChangeSat?.() ?? 0n) : 0n;
-    if (awaitedChangeSat === 0n) return error;
-    const message = `${error.message}; another ${formatSat(awaitedChangeSat)} of change becomes spendable once a dual-funded channel confirms`;
-    return new WalletError(error.code, message, { ...error.details, awaitedChangeSat });
   }
 
   get #feeratePerKw(): number {

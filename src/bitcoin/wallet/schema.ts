@@ -258,6 +258,18 @@ export const walletMigrations: readonly Migration[] = [
       ALTER TABLE wallet_state ADD COLUMN restore_gap_taproot INTEGER NOT NULL DEFAULT 0;
     `,
   },
+  {
+    name: 'CPFP transactions of unconfirmed deposits',
+    sql: `
+      CREATE TABLE wallet_deposit_bumps (
+        deposit_txid TEXT NOT NULL,
+        output_index INTEGER NOT NULL,
+        txid TEXT NOT NULL,
+        raw BLOB NOT NULL,
+        PRIMARY KEY (deposit_txid, output_index)
+      ) STRICT, WITHOUT ROWID;
+    `,
+  },
 ];
 
 /** The triggers that keep `is_spent` miss a row while its key is damaged. */

@@ -146,14 +146,13 @@ export class Spender {
     const lengths = changeSat === 0n ? [script.length] : [script.length, this.sizes.changeLength];
     const feeSat = feeFor(spendingWeight(utxos, lengths, this.sizes), feeratePerKw);
     if (changeSat === undefined || sumOf(utxos) < feeSat + changeSat + dustLimit(script))
-      throw reserveError(reserveSat, 0n, changeSat === undefined);
+      throw reserveError(reserveSat, 0n);
     return { utxos, feeSat, changeSat };
   }
 
   /**
-   * Runs the coin selection `select`, and adds advice to its errors:
-   * - If the transaction is too large, the error says how much can be sent in one transaction.
-   * - If funds are insufficient, the error mentions any change expected from pending dual-funded channels.
+   * Runs the coin selection `select`. If the transaction is too large, the error says how much can be sent in one
+   * transaction.
    */
   #namingSendable(scripts: readonly Uint8Array[], feeratePerKw: number, select: () => Selection): Selection {
     try {
@@ -161,7 +160,7 @@ export class Spender {
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;
       const { utxos, reserve } = this.#options;
-      if (error.code !== 'transaction_too_large') throw reserve.explained(error);
+      if (error.code !== 'transaction_too_large') throw error;
       throw withSendable(error, utxos.spendable(), scripts, feeratePerKw, reserve.neededSat(), this.sizes);
     }
   }
@@ -283,7 +282,7 @@ export class Spender {
       ? sumOf(outputs) + spareSat
       : netSat(economicalUtxos(utxos.spendable(), feeratePerKw, this.sizes), lengths, feeratePerKw, this.sizes) -
         reserveSat;
-    throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), utxos.ownChange().length > 0));
+    throw reserveError(reserveSat, maxOf(sendableSat, 0n), sumOf(outputs) + selection.feeSat);
   }
 
   /** Returns the UTXOs, confirmed or not, that a selection does not spend. */

@@ -196,8 +196,6 @@ export interface WalletOptions {
   readonly contestedUtxos?: () => readonly Outpoint[];
   /** Returns the UTXOs that only a sweep may spend: see `SweepBook.replacedInputs`. By default there are none. */
   readonly sweepsOnly?: () => readonly Outpoint[];
-  /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
-  readonly awaitedChangeSat?: () => Sat;
   /**
    * Returns the feerate that we assume when calculating the fee reserve. The default is 0, which makes every UTXO worth
    * spending.

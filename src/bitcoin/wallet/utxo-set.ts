@@ -47,14 +47,14 @@ export class UtxoSet {
    * - Someone else could double-spend the transaction.
    * - The transaction and its unconfirmed ancestors have reached the mempool's ancestor limit.
    */
-  ownChange(): Utxo[] {
+  ownChange(maxChain: number = MAX_UNCONFIRMED_CHAIN): Utxo[] {
     const unconfirmed = this.free().filter((utxo) => utxo.blockHeight === undefined);
     if (unconfirmed.length === 0) return [];
     const contested = new Set(this.#contestedUtxos().flatMap((utxo) => this.#store.unconfirmedSpenders(utxo)));
     return unconfirmed.filter((utxo) => {
       if (contested.has(utxo.txid)) return false;
       const { count, isOwn } = this.#store.unconfirmedAncestry(utxo.txid);
-      return isOwn && count < MAX_UNCONFIRMED_CHAIN;
+      return isOwn && count < maxChain;
     });
   }
 

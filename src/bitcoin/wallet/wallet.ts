@@ -12,9 +12,12 @@ import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
 import { CoinControl } from './coin-control.ts';
 import { INPUT_WEIGHT, sumOf, type Payment } from './coin-selection.ts';
+import { DepositBumps } from './deposit-bumps.ts';
+import { Deposits } from './deposits.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { withFunds } from './funds.ts';
+import { utxosByHold, type UtxoHold } from './held-utxos.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
 import { Parents } from './parents.ts';
@@ -78,12 +81,15 @@ export class Wallet implements SweepWallet {
   readonly #utxoSet: UtxoSet;
   readonly #control: CoinControl;
   readonly #addressType: AddressType;
+  readonly #changeRule: UnconfirmedChangeRule;
   readonly #spender: Spender;
   readonly #interactiveSpender: Spender;
   readonly #bumper: FeeBumper;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
   readonly reserve: ReserveRule;
   readonly history: WalletHistory;
+  readonly deposits: Deposits;
+  readonly depositBumps: DepositBumps;
   readonly reports: WalletReports;
   readonly parents: Parents;
   readonly spendingKeys: SpendingKeys;
@@ -102,11 +108,19 @@ export class Wallet implements SweepWallet {
     this.#network = bitcoinNetwork(network);
     this.#addresses = new AddressBook(new AddressStore(database), signer, this.#network, gapLimit);
     this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses, this.parents);
+    this.depositBumps = new DepositBumps(database, this.#addresses, signer);
+    this.deposits = new Deposits(
+      (script) => this.owns(script),
+      (transaction) => this.depositBumps.has(transaction),
+    );
+    this.deposits.listeners.add(({ txid }, status) => {
+      if (status === 'unconfirmed') for (const listener of this.#ledger.listeners) listener(txid);
+    });
     this.#utxoSet = new UtxoSet(this.#store, options);
     const reserve = (this.reserve = new ReserveRule(this.#utxoSet, this.#bumps, options));
-    const control = (this.#control = new CoinControl(database, this.#store, this.#utxoSet));
+    const control = (this.#control = new CoinControl(database, this.#store, this.#utxoSet, this.deposits));
     const parts = { store: this.#store, utxos: this.#utxoSet, addresses: this.#addresses, signer, reserve, control };
-    const children = new UnconfirmedChangeRule(this.#utxoSet, this.#bumps, options);
+    const children = (this.#changeRule = new UnconfirmedChangeRule(this.#utxoSet, this.#bumps, options));
     this.#addressType = options.addressType ?? 'p2wpkh';
     const changeType = (): AddressType => (this.#addresses.hasTaproot ? this.#addressType : 'p2wpkh');
     const spending = { ...parts, children, changeType, reservations: this.#reservations };
@@ -171,6 +185,7 @@ export class Wallet implements SweepWallet {
   handleChainEvent(event: ChainEvent): void {
     this.#write(() => {
       this.#ledger.handle(event);
+      for (const output of this.depositBumps.ofConfirmed()) this.#adoptCpfp(output);
       this.cold.handle(event);
     });
   }
@@ -261,6 +276,10 @@ export class Wallet implements SweepWallet {
     return this.#utxoSet.balance(withFrozen);
   }
 
+  utxosByHold(): Map<UtxoHold | 'none', Utxo[]> {
+    return utxosByHold(this.#utxoSet, this.#changeRule);
+  }
+
   frozenSat(): Sat {
     return sumOf(this.#utxoSet.all().filter(({ isFrozen }) => isFrozen));
   }
@@ -304,8 +323,18 @@ export class Wallet implements SweepWallet {
     }));
   }
 
+  /** Lists the outputs of the unconfirmed deposits, which nothing may spend yet. */
+  listDeposits(): ListedUtxo[] {
+    return this.deposits.unspent().map(({ script, ...output }) => ({
+      ...output,
+      address: this.addressOf(script),
+      confirmations: 0,
+      reserved: false,
+    }));
+  }
+
   /**
-   * Tells the listener of each transaction that is added to the history or confirms, until the returned function is
+   * Tells the listener of each transaction that is added to the history or the deposits, or confirms, until the returned function is
    * called. The database transaction may still be rolled back, so the listener must read the history afterwards.
    */
   watchHistory(listener: (txid: DisplayTxid) => void): () => void {
@@ -499,6 +528,15 @@ export class Wallet implements SweepWallet {
 
   #spenderOf({ isInteractive }: Pick<FundingRequest, 'isInteractive'>): Spender {
     return isInteractive === true ? this.#interactiveSpender : this.#spender;
+  }
+
+  /** Records the CPFP transaction of a deposit that has confirmed, unless the block has spent the deposit already. */
+  #adoptCpfp(output: Outpoint): void {
+    const cpfp = this.depositBumps.get(output);
+    this.depositBumps.set(output, undefined);
+    if (cpfp === undefined || this.history.spenderOf(output) !== undefined) return;
+    this.#ledger.addUnconfirmed(cpfp);
+    this.#bumps.setReplaceable(cpfp.getId(), { feeOutput: 0, sendsAll: false, isBump: true });
   }
 
   #write<T>(work: () => T): T {

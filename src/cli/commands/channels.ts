@@ -53,7 +53,8 @@ export const open: CommandOf<'open'> = {
   fee: ({ amountSat, all, utxos, feeratePerKw }) => ({ action: 'open', amountSat, all, utxos, feeratePerKw }),
   options: {
     wait: {
-      help: 'Wait until the channel can be used',
+      help: 'Wait for a deposit that is needed to confirm, and then until the channel can be used',
+      awaitsDeposit: true,
       async run(call) {
         const { channelId } = call.warned(await call.client.open(call.input));
         printChannel(call, await whileFunded(waitForOpening(call, channelId)));
@@ -77,7 +78,8 @@ export const openmany: CommandOf<'openmany'> = {
   },
   options: {
     wait: {
-      help: 'Wait until all channels can be used',
+      help: 'Wait for a deposit that is needed to confirm, and then until all channels can be used',
+      awaitsDeposit: true,
       async run(call) {
         const { channels } = call.warned(await call.client.openmany(call.input));
         for (const { channelId } of channels) await whileFunded(waitForOpening(call, channelId));

@@ -132,7 +132,8 @@ export const coreCommands = [
     entries: {
       newaddress: {
         text: ({ address }) => address,
-        after({ reused, addressWarning }, { note }) {
+        after({ reused, addressWarning, depositNote }, { note }) {
+          if (depositNote !== undefined) note(`Note: ${harmless(depositNote)}.\n`);
           if (addressWarning !== undefined) note(`Warning: ${harmless(addressWarning)}.\n`);
           if (reused === true)
             note('This address is reused: a new address would exceed the gap limit, so a restore would miss it.\n');

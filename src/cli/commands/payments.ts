@@ -152,11 +152,17 @@ export const offer: CommandOf<'offer'> = {
 
 /** Says if the payment of a new invoice buys a channel, or may not arrive. */
 export function noteInbound(
-  { jit, inboundWarning, addressWarning }: Pick<Output<'receive'>, 'jit' | 'inboundWarning' | 'addressWarning'>,
+  {
+    jit,
+    inboundWarning,
+    addressWarning,
+    depositNote,
+  }: Pick<Output<'receive'>, 'jit' | 'inboundWarning' | 'addressWarning' | 'depositNote'>,
   { note }: Call<unknown>,
 ): void {
   if (jit !== undefined) note(jitNote(jit));
   if (inboundWarning !== undefined) note(`Warning: ${harmless(inboundWarning)}.\n`);
+  if (depositNote !== undefined) note(`Note: ${harmless(depositNote)}.\n`);
   if (addressWarning !== undefined) note(`Warning: ${harmless(addressWarning)}.\n`);
 }
 

@@ -3,7 +3,7 @@ import { toMsat, type Msat } from '../../../protocols/units.ts';
 import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from '../../api/risk-parts.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { depositAddress } from '../../common/deposit-address.ts';
-import { cut, list, table, time } from '../../common/text.ts';
+import { cut, harmless, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { msatIfAny, satCell, satIfAny } from './cells.ts';
 import { withTotal } from './payments.ts';
@@ -14,7 +14,7 @@ export const renderBalance = (balance: Output<'balance'>): string => balanceText
 export const briefBalance = (balance: Output<'balance'>): string => balanceText(balance, msatIfAny);
 
 function balanceText(
-  { onchain, channels, risk }: Output<'balance'>,
+  { onchain, channels, risk, unspendable = [] }: Output<'balance'>,
   minor: (amountMsat: Msat) => string | undefined,
 ): string {
   const isShort = onchain.reservedForFeesSat > onchain.confirmedSat - (onchain.frozenSat ?? 0n);
@@ -24,6 +24,10 @@ function balanceText(
       ['on chain, confirmed', formatSat(onchain.confirmedSat)],
       [isShort ? '  needed for fees' : '  of which fee reserve', minor(toMsat(onchain.reservedForFeesSat))],
       ['on chain, unconfirmed', minor(toMsat(onchain.unconfirmedSat))],
+      [
+        '  of which deposits',
+        onchain.unconfirmedDepositsSat === undefined ? undefined : formatSat(onchain.unconfirmedDepositsSat),
+      ],
       ['on chain, immature', minor(toMsat(onchain.immatureSat))],
       ['on chain, reserved', minor(toMsat(onchain.reservedSat))],
       ['on chain, of which frozen', onchain.frozenSat === undefined ? undefined : formatSat(onchain.frozenSat)],
@@ -36,24 +40,31 @@ function balanceText(
     ].filter(([, amount]) => amount !== undefined),
     '',
   );
-  const explained = [balances, ...balanceNotes(onchain, isShort), ...(risk ? riskParagraphs(risk) : [])].join('\n\n');
+  const explained = [balances, ...balanceNotes(onchain, unspendable), ...(risk ? riskParagraphs(risk) : [])].join(
+    '\n\n',
+  );
   if (onchain.warning === undefined) return explained;
   const advice =
     onchain.unconfirmedSat > 0n ? 'Unconfirmed UTXOs do not count: wait for a confirmation, or deposit' : 'Deposit';
   return `${explained}\n\nWarning: ${onchain.warning}. ${advice} more at ${depositAddress(onchain.hasSigner)}.`;
 }
 
-/** Explains the rows whose names do not, where they have an amount. */
-function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['onchain'], isShort: boolean): string[] {
-  return [
-    ...(reservedForFeesSat > 0n && !isShort
-      ? ['The fee reserve stays in the wallet, to pay the fees if a channel is force closed.']
-      : []),
-    ...(reservedSat > 0n
-      ? ['Reserved: these UTXOs are locked for a transaction that is being built, such as a funding transaction.']
+function balanceNotes(
+  onchain: Output<'balance'>['onchain'],
+  unspendable: readonly { readonly text: string }[],
+): string[] {
+  const isEmpty = onchain.confirmedSat + onchain.unconfirmedSat === 0n;
+  const lines = [
+    ...unspendable.map(({ text }) => `${text}.`),
+    ...(onchain.depositNote !== undefined && (isEmpty || onchain.warning !== undefined)
+      ? [`Note: ${onchain.depositNote}.`]
       : []),
   ];
+  return lines.length === 0 ? [] : [lines.map((line) => harmless(line)).join('\n')];
 }
+
+const depositAt = ({ hasSigner, depositNote }: Pick<Output<'utxos'>, 'hasSigner' | 'depositNote'>): string =>
+  `deposit bitcoin at ${depositAddress(hasSigner)}.${depositNote === undefined ? '' : `\nNote: ${harmless(depositNote)}.`}`;
 
 export const renderFrozen =
   (result: 'Frozen' | 'Unfrozen') =>
@@ -64,7 +75,7 @@ export const renderConfirmedLoss = ({ lostSat, maxUnbackedSat }: Output<'confirm
   `${lostSat === 0n ? 'There is no loss to confirm' : `Confirmed a loss of ${formatSat(lostSat)}`}. The node accepts ` +
   `up to ${formatSat(maxUnbackedSat)} in HTLCs that its wallet could not enforce.`;
 
-export function renderUtxos({ utxos, hasSigner }: Output<'utxos'>): string {
+export function renderUtxos({ utxos, ...marks }: Output<'utxos'>): string {
   return table(
     ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'FROZEN', 'ADDRESS'],
     utxos.map((utxo) => [
@@ -75,7 +86,7 @@ export function renderUtxos({ utxos, hasSigner }: Output<'utxos'>): string {
       utxo.frozen ?? false,
       utxo.address,
     ]),
-    `The on-chain wallet is empty; deposit bitcoin at ${depositAddress(hasSigner)}.`,
+    `The on-chain wallet is empty; ${depositAt(marks)}`,
   );
 }
 
@@ -90,7 +101,7 @@ const KINDS: Readonly<Record<Output<'transactions'>['transactions'][number]['kin
   fee: 'fee',
 };
 
-export function renderTransactions({ transactions, total, hasSigner }: Output<'transactions'>): string {
+export function renderTransactions({ transactions, total, ...marks }: Output<'transactions'>): string {
   const rows = transactions.map((transaction) => [
     transaction.blockHeight === undefined ? 'unconfirmed' : time(transaction.time),
     transaction.byTower === true ? "a tower's penalty" : KINDS[transaction.kind],
@@ -105,7 +116,7 @@ export function renderTransactions({ transactions, total, hasSigner }: Output<'t
     transaction.label,
   ]);
   const titles = ['TIME', 'WHAT', 'IN', 'OUT', 'FEE', 'CHANNEL', 'TXID', 'LABEL'];
-  const none = `No such transactions; deposit bitcoin at ${depositAddress(hasSigner)}.`;
+  const none = `No such transactions; ${depositAt(marks)}`;
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 

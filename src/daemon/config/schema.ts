@@ -178,6 +178,9 @@ export const configSchema = z.strictObject({
         .optional()
         .describe("Password for bitcoind's RPC; can be set only in the config file or the environment"),
       pollIntervalMs: integer(10, 600_000).default(1_000).describe('Milliseconds between polls for new blocks'),
+      ignoreMempool: toggle.describe(
+        "Show deposits only once they confirm; watching bitcoind's mempool transfers up to 0.7 MB a second on mainnet",
+      ),
     })
     .describe('Bitcoin chain'),
   log: z

@@ -67,10 +67,13 @@ export function checkReachability({
   );
 }
 
+const sendFunds = ({ hasSigner, depositNote }: Overview['onchain']): string =>
+  `send funds to ${depositAddress(hasSigner)}${depositNote === undefined ? '' : ` (${depositNote})`}`;
+
 /** The alarm `fee_reserve_low` follows with the next block, and says whether the check fails. */
 export function checkFeeReserve({ onchain }: Overview): Finding {
   if (onchain.warning !== undefined) {
-    const deposit = `send funds to ${depositAddress(onchain.hasSigner)}`;
+    const deposit = sendFunds(onchain);
     if (onchain.unconfirmedSat === 0n) return warning(onchain.warning, deposit);
     return warning(
       onchain.warning,
@@ -164,10 +167,7 @@ export function checkLiquidity(
     if (numChannels.opening > 0) return warning(message, 'wait for the pending channel: see `runnel pending`');
     if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
     if (onchain.unconfirmedSat > 0n) return warning(message, 'wait until your deposit confirms, then `runnel open`');
-    return warning(
-      message,
-      `send funds to ${depositAddress(onchain.hasSigner)}, and open one with \`runnel open\`; to be paid, ${toBePaid}`,
-    );
+    return warning(message, `${sendFunds(onchain)}, and open one with \`runnel open\`; to be paid, ${toBePaid}`);
   }
   const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);
   const message = `the node can send ${formatSat(toSatFloor(spendableMsat))} and receive ${formatSat(receivableSat)}${buying === undefined ? '' : `; ${buying}`}`;

@@ -57,7 +57,7 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
     release.push(() => database.close());
     // The owner may have changed the descriptor.
     writePairing(folder, pairingOf(seed, network, descriptor));
-    const chain = { ...settings, pollIntervalMs: network === 'regtest' ? 100 : 1_000 };
+    const chain = { ...settings, pollIntervalMs: network === 'regtest' ? 100 : 1_000, ignoreMempool: true };
     const connection = connectChain({ network, chain, tor: {} }, logger, () => chainAlarms);
     release.push(() => connection.close());
     const signer: ValidatingSigner = new ValidatingSigner({

@@ -141,10 +141,14 @@ export class FeeReserve {
 
   /** Returns the fee reserve: a minimum for idle channels, or the cost of enforcing the HTLCs in flight if higher. */
   neededSat(): Sat {
-    const count = this.#groups.count('needsReserve') + this.#newChannels;
-    const hubSat = HUB_RESERVE_PER_CHANNEL_SAT * BigInt(this.#groups.count('funded') + this.#newChannels);
-    const { minReserveSat = maxOf(feeReserveSat(count), hubSat) } = this.#options;
-    return maxOf(count === 0 ? 0n : minReserveSat, this.enforcement().neededSat);
+    return maxOf(this.#minimumSat(this.#groups.count('needsReserve')), this.enforcement().neededSat);
+  }
+
+  /** Splits the fee reserve by what holds it: channels that are open, channels that are closed on chain, and HTLCs. */
+  parts(): { readonly openSat: Sat; readonly closedSat: Sat; readonly htlcsSat: Sat } {
+    const count = this.#groups.count('needsReserve');
+    const [minimumSat, openSat] = [this.#minimumSat(count), this.#minimumSat(count - this.#groups.count('closed'))];
+    return { openSat, closedSat: minimumSat - openSat, htlcsSat: this.neededSat() - minimumSat };
   }
 
   /** Runs a dry run of the wallet with the reserve that it would need if we were opening `count` more channels. */
@@ -381,6 +385,13 @@ export class FeeReserve {
     const more = hasZeroFee ? '; without UTXOs it cannot force close a channel with zero-fee commitments' : '';
     const rejected = this.#refusal ? `; an HTLC that it has rejected needed ${formatSat(this.#refusal.neededSat)}` : '';
     alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}${rejected}`, isMild });
+  }
+
+  #minimumSat(numChannels: number): Sat {
+    const count = numChannels + this.#newChannels;
+    const hubSat = HUB_RESERVE_PER_CHANNEL_SAT * BigInt(this.#groups.count('funded') + this.#newChannels);
+    const { minReserveSat = maxOf(feeReserveSat(count), hubSat) } = this.#options;
+    return count === 0 ? 0n : minReserveSat;
   }
 
   #isMet({ neededSat, singlesSat }: Need): boolean {

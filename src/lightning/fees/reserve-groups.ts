@@ -20,6 +20,7 @@ const needsReserve = ({ lifecycle, data }: LiveChannel): boolean =>
 
 const GROUPS = {
   needsReserve,
+  closed: (channel) => needsReserve(channel) && channel.data.fundingSpend !== undefined,
   /** Unlike the others, these channels cannot be opened for free by an attacker who wants to raise our reserve. */
   funded: ({ data }) =>
     !data.isRecovered && data.fundingSpend === undefined && (data.isOpener || data.confirmation !== undefined),

@@ -11,6 +11,7 @@ import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
 import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
+import { DepositWatch } from '../../lightning/chain/deposit-watch.ts';
 import { contestedUtxos } from '../../lightning/chain/dual-funding-watch.ts';
 import { Funding, zeroConfFundingTxids } from '../../lightning/chain/funding.ts';
 import { OnchainResolver } from '../../lightning/chain/onchain-resolver.ts';
@@ -20,7 +21,6 @@ import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
 import { ZeroConfWatch } from '../../lightning/chain/zero-conf-watch.ts';
 import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
 import { awaitsClosingTransaction } from '../../lightning/channels/channel-tests.ts';
-import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
 import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve, type FeeReserveOptions } from '../../lightning/fees/fee-reserve.ts';
@@ -82,10 +82,12 @@ export function createChain(
     zeroConfFundingTxids: () => zeroConfFundingTxids(channels),
     contestedUtxos: () => contestedUtxos(channels),
     sweepsOnly: () => sweeper.replacedInputs(),
-    awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,
     reserveFeeratePerKw: () => reserve.feeratePerKw,
     waitingCloses: () => channels.where(awaitsClosingTransaction).flatMap(({ waitingClose }) => waitingClose ?? []),
     cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },
+  });
+  wallet.deposits.listeners.add(({ txid, amountSat, isCpfp }, status) => {
+    if (!isCpfp) events.publish({ type: 'deposit', timeMs: clock.now(), txid, amountSat, status });
   });
   const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed, slots });
   const follower = new ChainFollower({
@@ -121,6 +123,7 @@ export function createChain(
     closingScript: new SpareScript(wallet),
     feed,
     follower,
+    depositWatch: new DepositWatch({ chain, wallet, feed, channels, streams, logger }),
     funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
     zeroConfWatch: new ZeroConfWatch({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     sweeper,

@@ -21,6 +21,7 @@ function nodeOf(bench: Bench): ApiNode {
     unverifiedChannels: { stateOf: () => 'trusted', end: () => [] },
     slots: { soldChannels: { leaseWarning: () => undefined } },
     towers: { compare: () => Promise.resolve(), list: () => [] },
+    depositWatch: { seesMempool: true },
     nodeId: bench.nodeId,
     options: {
       chain: { feeratePerKw: async () => 1_000, floorFeeratePerKw: async () => 253 },

@@ -323,6 +323,7 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO replaced_inputs SELECT txid || ':0', txid, output_index ${coin};
     INSERT INTO missed_htlcs SELECT '99/0', 500, 100, 1, txid, 101 ${coin};
     INSERT OR REPLACE INTO reserve_feerate VALUES (1, 3000);
+    INSERT INTO wallet_deposit_bumps SELECT hex(zeroblob(32)), 0, txid, raw FROM wallet_parents LIMIT 1;
     INSERT INTO wallet_chosen SELECT txid ${coin};
     INSERT INTO wallet_frozen SELECT txid, output_index ${coin};
     INSERT INTO wallet_reservations SELECT txid, output_index, 'withdrawal', 3 ${coin};

@@ -7,7 +7,9 @@ import { formatSat } from '../../../common/amounts.ts';
 import { OpenError, type OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError, hintOf, kindOf } from '../../errors.ts';
-import { FUNDING_SCRIPT, fundingFeeSat, termsOf } from './open-plan.ts';
+import { depositHint, fundsDetails } from '../funds-hints.ts';
+import { comingSat, explainFunds } from '../unspendable.ts';
+import { FUNDING_SCRIPT, fundingFeeSat, termsOf, type FundingTerms } from './open-plan.ts';
 
 /** Each dry run reveals one limit: the balance, the fee reserve, the weight, or the fee of another input. */
 const MAX_DRY_RUNS = 5;
@@ -35,14 +37,31 @@ export async function connectAll({ peers }: ApiNode, nodeIds: readonly NodeId[])
 /** Adds a hint to the error of an opening if a dry run shows that the wallet cannot fund it, whatever else went wrong. */
 export function withFundingAdvice(node: ApiNode, requests: readonly OpenRequest[], error: unknown): unknown {
   if (!(error instanceof OpenError) || error.code !== 'open_failed' || hintOf(error) !== undefined) return error;
-  const advice = requests[0]?.choice
-    ? choiceAdvice(node, requests)
-    : node.reserve.withNewChannels(requests.length, () => fundingAdvice(node, requests));
-  return advice === undefined ? error : withHint(error, advice);
+  if (requests[0]?.choice !== undefined) {
+    const advice = choiceAdvice(node, requests);
+    return advice === undefined ? error : withHint(error, advice);
+  }
+  const wanted = { ...termsOf(requests), totalSat: sumOf(requests.map(({ amountSat }) => amountSat)) };
+  const advice = fundingAdvice(node, { ...wanted, numChannels: requests.length });
+  return advice === undefined ? error : withHint(error, advice.hint, advice.details);
 }
 
-const withHint = (error: OpenError, hint: string): ApiError =>
-  new ApiError(kindOf(error), error.code, error.message, { details: error.details, hint });
+/** Throws if the wallet can fund the channels only once its unconfirmed deposits confirm. `open --wait` then waits. */
+export function checkDepositAwaited(
+  node: ApiNode,
+  givenSat: Sat | undefined,
+  numChannels: number,
+  feeratePerKw: number,
+): void {
+  if (node.wallet.deposits.totalSat() === 0n) return;
+  const totalSat = givenSat ?? node.options.channelPolicy.minFundingSatoshis;
+  const advice = fundingAdvice(node, { totalSat, numChannels, feeratePerKw, needsChange: false });
+  if (advice?.details.awaitsDeposit === true)
+    throw new ApiError('refused', 'insufficient_funds', 'the wallet cannot fund the channel yet', advice);
+}
+
+const withHint = (error: OpenError, hint: string, details?: Record<string, unknown>): ApiError =>
+  new ApiError(kindOf(error), error.code, error.message, { details: { ...error.details, ...details }, hint });
 
 function choiceAdvice(node: ApiNode, requests: readonly OpenRequest[]): string | undefined {
   try {
@@ -58,56 +77,69 @@ function choiceAdvice(node: ApiNode, requests: readonly OpenRequest[]): string |
   }
 }
 
-function fundingAdvice(node: ApiNode, requests: readonly OpenRequest[]): string | undefined {
+interface Wanted extends Pick<FundingTerms, 'feeratePerKw' | 'needsChange'> {
+  readonly totalSat: Sat;
+  readonly numChannels: number;
+}
+
+interface Advice {
+  readonly hint: string;
+  readonly details: Record<string, unknown>;
+}
+
+const fundingAdvice = (node: ApiNode, wanted: Wanted): Advice | undefined =>
+  node.reserve.withNewChannels(wanted.numChannels, () => {
+    const largestSat = largestFunding(node, wanted);
+    return largestSat === undefined || largestSat === wanted.totalSat ? undefined : shortfall(node, wanted, largestSat);
+  });
+
+function shortfall(node: ApiNode, { totalSat, numChannels, feeratePerKw }: Wanted, largestSat: Sat): Advice {
   const { wallet, reserve, options } = node;
-  const wantedSat = sumOf(requests.map(({ amountSat }) => amountSat));
-  const feeratePerKw = Math.max(...requests.map(({ fundingFeeratePerKw }) => fundingFeeratePerKw));
-  const largestSat = largestFunding(node, requests, wantedSat, feeratePerKw);
-  if (largestSat === undefined || largestSat === wantedSat) return undefined;
   const { minFundingSatoshis, maxFundingSatoshis } = options.channelPolicy;
-  const count = BigInt(requests.length);
-  const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = wallet.balance();
+  const count = BigInt(numChannels);
   const reserveSat = reserve.neededSat();
-  // The deposit is one more input, and the change that holds the reserve counts less the fee for spending it.
-  const inputs = 1 + (largestSat > 0n ? 0 : wallet.listUnspent().length);
-  const lengths = [FUNDING_SCRIPT, ...requests].map(() => FUNDING_SCRIPT.length);
+  // `largestSat` has counted the change.
+  const causes = explainFunds(node, feeratePerKw).filter(
+    ({ cause }) => cause !== 'reserve' && (cause !== 'change' || largestSat === 0n),
+  );
+  const nowSat = largestSat > 0n ? largestSat : minOf(wallet.balance().confirmedSat - reserveSat, 0n);
+  // Each deposit is one more input, and the change that holds the reserve counts less the fee for spending it.
+  const numDeposits = wallet.deposits.unspent().length;
+  const inputs = 1 + numDeposits + (largestSat > 0n ? 0 : wallet.listUnspent().length);
+  const lengths = Array<number>(numChannels + 1).fill(FUNDING_SCRIPT.length);
   const feeSat =
     feeFor(transactionWeight(inputs, lengths), feeratePerKw) + feeFor(transactionWeight(1, []), reserve.feeratePerKw);
-  const missingSat = wantedSat + feeSat - (largestSat > 0n ? largestSat : minOf(confirmedSat - reserveSat, 0n));
-  const waiting = Object.entries({
-    unconfirmed: unconfirmedSat,
-    'reserved for other transactions': reservedSat,
-    immature: immatureSat,
-    frozen: wallet.frozenSat(),
-  })
-    .filter(([, amountSat]) => amountSat > 0n)
-    .map(([what, amountSat]) => `${formatSat(amountSat)} is ${what}`);
+  const missingSat = totalSat + feeSat - nowSat - comingSat(causes);
   const smaller =
     largestSat < count * minFundingSatoshis
       ? ''
       : `open at most ${formatSat(minOf(largestSat, count * maxFundingSatoshis))}${count > 1n ? ' in total' : ''}, or `;
-  return (
-    `${smaller}deposit ${formatSat(missingSat)} more to an address from \`runnel newaddress\` and wait for a ` +
-    `confirmation (the wallet also keeps ${[`${formatSat(reserveSat)} for closing fees`, ...waiting].join('; ')})`
-  );
+  const texts = causes.map(({ text }) => text);
+  const awaitsDeposit = missingSat <= 0n && numDeposits > 0;
+  const hint =
+    missingSat > 0n
+      ? depositHint(node, `${formatSat(missingSat)} more`, [
+          `the wallet also keeps ${formatSat(reserveSat)} for closing fees`,
+          ...texts,
+        ])
+      : `${awaitsDeposit ? 'use `runnel open --wait`' : 'wait'}: ${texts.join('; ')}`;
+  return { hint: smaller + hint, details: { ...fundsDetails(causes), ...(awaitsDeposit && { awaitsDeposit }) } };
 }
 
 /**
- * Returns the largest total, up to `wantedSat`, for which a dry run builds a funding transaction. Returns 0 if there is
+ * Returns the largest total, up to the wanted one, for which a dry run builds a funding transaction. Returns 0 if there is
  * none, and undefined if the wallet refuses for a reason other than the amount.
  */
-function largestFunding(
-  { wallet }: ApiNode,
-  requests: readonly OpenRequest[],
-  wantedSat: Sat,
-  feeratePerKw: number,
-): Sat | undefined {
-  const count = BigInt(requests.length);
-  const needsChange = requests.some(({ isZeroConf }) => isZeroConf === true);
-  let totalSat = wantedSat;
+function largestFunding({ wallet }: ApiNode, wanted: Wanted): Sat | undefined {
+  const { numChannels, feeratePerKw, needsChange } = wanted;
+  const count = BigInt(numChannels);
+  let { totalSat } = wanted;
   for (let run = 0; run < MAX_DRY_RUNS && totalSat > 0n; run++) {
     const shareOf = (index: number): Sat => totalSat / count + (index === 0 ? totalSat % count : 0n);
-    const outputs = requests.map((_, index) => ({ script: FUNDING_SCRIPT, amountSat: shareOf(index) }));
+    const outputs = Array.from({ length: numChannels }, (_, index) => ({
+      script: FUNDING_SCRIPT,
+      amountSat: shareOf(index),
+    }));
     try {
       wallet.dryRun(() => wallet.fundTransaction({ outputs, feeratePerKw, needsChange, reference: 'open advice' }));
       return totalSat;

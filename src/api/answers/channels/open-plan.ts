@@ -56,7 +56,7 @@ export function largestChannel(
     const message =
       `only ${formatSat(amountSat)} is left after the fee and the fee reserve, and the smallest channel has ` +
       `${formatSat(minFundingSatoshis)} (channel.min_funding_sat)`;
-    throw new WalletError('insufficient_funds', message, { sendableSat: amountSat });
+    throw new WalletError('insufficient_funds', message, { sendableSat: amountSat, neededSat: minFundingSatoshis });
   }
   const mayBeLarge =
     nodeId === undefined || hasNegotiated({ features: peers.channelFeatures(nodeId) }, 'option_support_large_channel');

@@ -10,7 +10,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { maxOf, type Sat } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
-import { dustLimit, feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
+import { dustLimit, feeFor, transactionWeight } from '../../../bitcoin/wallet/coin-selection.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { WalletError, type UtxoChoice, type Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../../common/amounts.ts';
@@ -147,7 +147,9 @@ export function planIn(
     const sendableSat = mostInSat(node, channel, feeratePerKw, choice);
     const kept = `the fee reserve of ${formatSat(node.wallet.feeReserve().neededSat)}`;
     const message = `the ${choice ? 'chosen UTXOs' : 'wallet'} can add ${atMost(sendableSat)} now, after the fee and ${kept}`;
-    throw node.wallet.reserve.explained(new WalletError('insufficient_funds', message, { sendableSat }));
+    const neededSat =
+      amountSat + feeFor(SHARED_INPUT_WEIGHT + transactionWeight(1, [FUNDING_SCRIPT.length]), feeratePerKw);
+    throw new WalletError('insufficient_funds', message, { sendableSat, neededSat, ...(choice && { isChosen: true }) });
   }
 }
 

@@ -15,6 +15,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
+import { depositAddress } from '../../../common/deposit-address.ts';
 import { withOwnCpfp } from '../../../lightning/channels/anchor-cpfp.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
@@ -22,6 +23,7 @@ import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
+import { withDeposits } from '../deposit-notes.ts';
 import type { EndingParts, OwnChannels } from '../reads.ts';
 import { adviceWithSigner, signerCodeOf } from '../signer-advice.ts';
 import { streamTransactions, streamView } from '../trade/stream-views.ts';
@@ -98,7 +100,8 @@ function otherTransactions(node: ApiNode, channels: Pending['channels']): Pendin
 export function alarmsOf(node: ApiNode): AlarmView[] {
   return node.alarms.list().map((alarm) => {
     const { code, message, channelIndex, sinceMs, isMild } = alarm;
-    const advice = node.remoteSigner === undefined ? adviceOn(alarm) : adviceWithSigner(alarm);
+    const usual = node.remoteSigner === undefined ? adviceOn(alarm) : adviceWithSigner(alarm);
+    const advice = usual.includes(depositAddress(node.remoteSigner !== undefined)) ? withDeposits(node, usual) : usual;
     const signerCode = signerCodeOf(alarm);
     const channel = channelIndex === undefined ? undefined : node.channels.get(channelIndex);
     return {

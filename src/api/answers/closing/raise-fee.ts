@@ -12,6 +12,7 @@ import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { shownLive } from '../channels/shown-channel.ts';
 import { broadcastBooked } from './broadcast-booked.ts';
+import { bumpDeposit, planDepositBump } from './bump-deposit.ts';
 import { canReplaceClose } from './can-replace-close.ts';
 import { hereOf, pendingOf } from './pending-api.ts';
 import { replaceClose } from './replace-close.ts';
@@ -34,6 +35,8 @@ export async function raiseFee(
   const feerate = feeratePerKw ?? (await node.options.chain.feeratePerKw(BUMP_TARGET_BLOCKS));
   checkFeerate(feerate);
   await checkRelayed(node.options.chain, feeratePerKw);
+  const ofDeposit = await planDepositBump(node, txid, feerate);
+  if (ofDeposit !== undefined) return bumpDeposit(node, ofDeposit);
   const raised = await node.sweeper.raiseFee(txid, feerate);
   if (raised !== undefined) {
     const {

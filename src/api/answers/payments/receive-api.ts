@@ -43,9 +43,9 @@ export function receiveApi(
     receive: async ({ withoutOffer, ...terms }) => {
       const invoice = await api().invoice(terms);
       const offered = withoutOffer === true ? {} : await offerFor(invoice);
-      const { address, addressWarning } = await api().newaddress({});
+      const { address, reused: _, ...notes } = await api().newaddress({});
       const ways = { address, ...offered, ...invoice };
-      return { uri: uriOf(ways), ...ways, ...(addressWarning !== undefined && { addressWarning }) };
+      return { uri: uriOf(ways), ...ways, ...notes };
     },
     dnsrecord: async ({ address: given, public: isPublic }) => {
       const address = given.replace('₿', '');

@@ -8,21 +8,24 @@ import { ALL_TRANSACTIONS, waitingOfWallet } from '../closing/wallet-transaction
 import type { EndingParts } from '../reads.ts';
 import { onlyCandidate, type Candidate } from './candidates.ts';
 
+type WithDeposits = { readonly wallet: Pick<Wallet, 'listTransactions' | 'deposits'> };
+
 const TXID_DIGITS = 64;
 
 /**
  * Finds a transaction that waits for a block by the first digits of its txid or of one of its outputs. Throws `ApiError`
  * if there is none, or more than one. A whole txid is returned as it is.
  */
-export const findWaitingTransaction = (node: EndingParts, ref: string): DisplayTxid =>
+export const findWaitingTransaction = (node: EndingParts & WithDeposits, ref: string): DisplayTxid =>
   findAmong(ref, 'is unconfirmed', () => [...ofChannels(node), ...ofWallet(node)]);
 
 /** Finds a transaction of the on-chain wallet in the same way. */
-export const findWalletTransaction = (wallet: Pick<Wallet, 'listTransactions'>, ref: string): DisplayTxid =>
+export const findWalletTransaction = (wallet: WithDeposits['wallet'], ref: string): DisplayTxid =>
   findAmong(ref, 'belongs to the wallet', () =>
-    wallet
-      .listTransactions(ALL_TRANSACTIONS)
-      .map(({ txid, blockHeight }) => [txid, blockHeight === undefined ? 'unconfirmed' : `block ${blockHeight}`]),
+    [...wallet.deposits.movements(), ...wallet.listTransactions(ALL_TRANSACTIONS)].map(({ txid, blockHeight }) => [
+      txid,
+      blockHeight === undefined ? 'unconfirmed' : `block ${blockHeight}`,
+    ]),
   );
 
 function findAmong(ref: string, which: string, known: () => [DisplayTxid, string][]): DisplayTxid {
@@ -43,7 +46,7 @@ function findAmong(ref: string, which: string, known: () => [DisplayTxid, string
   );
 }
 
-const ofWallet = ({ wallet }: EndingParts): [DisplayTxid, string][] =>
+const ofWallet = ({ wallet }: WithDeposits): [DisplayTxid, string][] =>
   waitingOfWallet(wallet).map(({ txid }) => [txid, 'of the wallet']);
 
 function ofChannels(node: EndingParts): [DisplayTxid, string][] {

@@ -1,4 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
+import { once } from '../../../../protocols/once.ts';
 import type { Chain, ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../../bitcoin/chain/errors.ts';
 import type { BlockNotices } from '../../../bitcoin/chain/follower.ts';
@@ -296,12 +297,21 @@ export abstract class MeshProgram<Running> {
       onListening(true);
       return end;
     };
+    let wake = (): void => {};
+    const onChange = (): void => wake();
+    chain.embedded.changeListeners.add(onChange);
+    this.endListeners.add(() => void chain.embedded.changeListeners.delete(onChange));
+    const nextChange = (): Promise<void> =>
+      new Promise((resolve) => {
+        wake = once(() => void clock.setTimer(0, resolve));
+      });
     const rpc = process.rpc(this.#noted(this.backend(chain.rpc)));
     return new RpcChain({
       rpc,
       clock,
       pollIntervalMs: POLL_INTERVAL_MS,
       onAvailability,
+      mempool: { nextChange },
       ...(hasBlockNotices && { notices }),
     });
   }

@@ -54,8 +54,9 @@ const SCRIPT_TYPES: readonly (readonly [RegExp, pb.OutputScriptType])[] = [
 
 function transactionOf({ wallet, options }: Node, movement: Movement, blockHash: string): RpcTransaction {
   const { txid, blockHeight, receivedSat, spentSat, feeSat = 0n, label = '' } = movement;
-  const { transaction } = wallet.parents.stored(txid);
-  const ownInputs = wallet.history.ownInputsOf(txid);
+  const deposit = wallet.deposits.get(txid);
+  const { transaction } = deposit ?? wallet.parents.stored(txid);
+  const ownInputs = deposit?.isCpfp === true ? new Set(deposit.inputs) : wallet.history.ownInputsOf(txid);
   const outputDetails = (transaction?.outs ?? []).map(({ script, value }, index) => ({
     outputType:
       SCRIPT_TYPES.find(([form]) => form.test(hexOf(script)))?.[1] ?? pb.OutputScriptType.SCRIPT_TYPE_NON_STANDARD,
@@ -105,7 +106,10 @@ const hashAt = ({ options }: Node, height: number): Promise<string> =>
 
 /** Returns the history, oldest first. */
 const historyOf = ({ wallet }: Node, txids?: readonly DisplayTxid[]): Movement[] =>
-  wallet.history.page({ limit: 2 ** 31, offset: 0, txids }).movements.toReversed();
+  [
+    ...wallet.deposits.movements().filter(({ txid }) => txids?.includes(txid) !== false),
+    ...wallet.history.page({ limit: 2 ** 31, offset: 0, txids }).movements,
+  ].toReversed();
 
 const scriptOf = ({ options }: Node, address: string): Uint8Array =>
   addressToScript(address, bitcoinNetwork(options.chainName));
@@ -114,8 +118,7 @@ function utxosOf(node: Node, account: string, minConfs: number, maxConfs: number
   checkAccount(account);
   if (minConfs < 0) throw failure('min confirmations must be >= 0');
   if (minConfs > maxConfs) throw failure('max confirmations must be >= min confirmations');
-  return node.wallet
-    .listUnspent('available')
+  return [...node.wallet.listUnspent('available'), ...node.wallet.listDeposits()]
     .filter(({ confirmations }) => confirmations >= minConfs && confirmations <= maxConfs)
     .map(({ txid, outputIndex, amountSat, address, confirmations }) => ({
       addressType: isP2tr(scriptOf(node, address)) ? pb.AddressType.TAPROOT_PUBKEY : pb.AddressType.WITNESS_PUBKEY_HASH,

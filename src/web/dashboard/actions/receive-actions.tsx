@@ -16,7 +16,7 @@ import { Scannable } from '../ui/code.tsx';
 import { Problem, Warnings } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
 import { amountOrPrice, countField, listField, optionalText, type Fields } from './fields.ts';
-import { Arrivals } from './wallet-actions.tsx';
+import { Arrivals, DepositNote } from './wallet-actions.tsx';
 
 type Invoice = Output<'invoices'>['invoices'][number];
 
@@ -186,6 +186,7 @@ export function LiveInvoice(props: {
         )}
         {link !== undefined && <Arrivals client={client} address={link.address} />}
       </div>
+      <DepositNote text={link?.depositNote} />
       {loader.failure.value !== undefined && <Problem failure={loader.failure.value} />}
     </>
   );

@@ -31,7 +31,7 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
   return (
     <Result>
       <Loaded from={loader}>
-        {({ address, addressWarning }) =>
+        {({ address, addressWarning, depositNote }) =>
           // A code below the warning would look like the signer's own address.
           addressWarning !== undefined ? (
             <Warnings texts={[addressWarning]} />
@@ -40,8 +40,9 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
               <p>Send bitcoin to this address of the node's on-chain wallet.</p>
               <Scannable scheme="bitcoin:" text={address} what="address" />
               <div role="status" class="asked">
-                <Arrivals client={client} address={address} otherwise="Waiting for a confirmed deposit" />
+                <Arrivals client={client} address={address} otherwise="Waiting for a deposit" />
               </div>
+              <DepositNote text={depositNote} />
             </>
           )
         }
@@ -60,16 +61,27 @@ export function Arrivals(props: {
   const loader = useLoader(
     address,
     (abort) => client.call('utxos', {}, abort),
-    ({ type }) => type === 'block',
+    ({ type }) => type === 'block' || type === 'deposit',
   );
-  const coins = loader.data.value?.utxos.filter((coin) => coin.address === address && coin.confirmations > 0) ?? [];
-  if (coins.length === 0) return otherwise === undefined ? null : <Badge tone="busy">{otherwise}</Badge>;
+  const utxos = loader.data.value?.utxos.filter((utxo) => utxo.address === address) ?? [];
+  if (utxos.length === 0) return otherwise === undefined ? null : <Badge tone="busy">{otherwise}</Badge>;
+  const totalMsat = (isConfirmed: boolean): bigint =>
+    sumOf(
+      utxos.flatMap(({ amountSat, confirmations }) => (confirmations > 0 === isConfirmed ? satToMsat(amountSat) : [])),
+    );
   return (
-    <Badge tone="good">
-      {satText(sumOf(coins.map(({ amountSat }) => satToMsat(amountSat))))} have arrived on chain
-    </Badge>
+    <>
+      {totalMsat(true) > 0n && <Badge tone="good">{satText(totalMsat(true))} have arrived on chain</Badge>}
+      {totalMsat(false) > 0n && (
+        <Badge tone="busy">{satText(totalMsat(false))} are unconfirmed, and can still be replaced</Badge>
+      )}
+    </>
   );
 }
+
+/** Says that the node shows no unconfirmed deposits, if that is so. */
+export const DepositNote = ({ text }: { readonly text: string | undefined }) =>
+  text === undefined ? null : <p class="muted">Note: {text}.</p>;
 
 export function Withdraw({ client }: { readonly client: NodeClient }) {
   return (

@@ -35,7 +35,8 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },
     funding: { broadcast },
     peers: { isUp: () => false, features: () => new Uint8Array() },
-    reserve: { maxUnbackedSat: 250_000n },
+    depositWatch: { seesMempool: true },
+    reserve: { maxUnbackedSat: 250_000n, parts: () => ({ openSat: 0n, closedSat: 0n, htlcsSat: 0n }) },
     risk: { totalSat: () => 0n, report: () => expect.unreachable() },
     splicer: { splice: () => Promise.reject(new Error('the wallet has no channel to splice')) },
     options: {

@@ -19,6 +19,7 @@ function deposited(blockTime: (height: number) => Promise<number>) {
   const clock = new VirtualClock(NOW);
   const node = {
     wallet,
+    depositWatch: { seesMempool: true },
     channels: { all: () => [] },
     channelStore: { indexes: () => [] },
     streams: { all: () => [] },

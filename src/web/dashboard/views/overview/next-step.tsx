@@ -58,14 +58,15 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
       return {
         stage: 'Deposit',
         title: 'wait for the deposit',
-        text: 'The deposit needs more confirmations before it can fund a channel.',
+        text: 'Your deposit is on its way. It can fund a channel once it has enough confirmations.',
       };
+    const note = onchain.depositNote === undefined ? '' : ` Note: ${onchain.depositNote}.`;
     if (onchain.hasSigner)
       return {
         stage: 'Deposit',
         title: 'deposit bitcoin',
         text: withCode(
-          `The node needs on-chain funds to open a channel and to pay on-chain fees. Send them to ${depositAddress(true)}.`,
+          `The node needs on-chain funds to open a channel and to pay on-chain fees. Send them to ${depositAddress(true)}.${note}`,
         ),
       };
     return {
@@ -74,7 +75,7 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
       text: (
         <>
           The node needs on-chain funds to open a channel and to pay on-chain fees. Write down the seed phrase first. To
-          be paid without a deposit, {buy}.
+          be paid without a deposit, {buy}.{note}
         </>
       ),
       action: <Deposit client={client} />,

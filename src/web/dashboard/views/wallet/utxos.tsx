@@ -24,7 +24,7 @@ function UtxoList({ client }: { readonly client: NodeClient }) {
   const loader = useLoader(
     'utxos',
     (abort) => client.call('utxos', {}, abort),
-    ({ type }) => type === 'block',
+    ({ type }) => type === 'block' || type === 'deposit',
   );
   useLayoutEffect(() => onActionEnded(() => loader.invalidate()), [loader]);
   return (

@@ -1,6 +1,6 @@
 import { useLayoutEffect } from 'preact/hooks';
 import { satToMsat } from '../../../../common/short-amounts.ts';
-import { Deposit, Withdraw } from '../../actions/wallet-actions.tsx';
+import { Deposit, DepositNote, Withdraw } from '../../actions/wallet-actions.tsx';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { NodeClient, Output } from '../../api/types.ts';
 import { harmless } from '../../lib/text.ts';
@@ -9,13 +9,13 @@ import { Sat } from '../../ui/amount.tsx';
 import { Badge, words } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Facts } from '../../ui/panel.tsx';
-import { Warnings } from '../../ui/states.tsx';
+import { Warnings, withCode } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { useLoader } from '../../ui/use-loader.ts';
 import { Listing } from '../payments/listing.tsx';
 import { Utxos } from './utxos.tsx';
 
-/** The wallet has no event for a transaction that waits for a block. */
+/** The wallet has no event for an unconfirmed transaction of its own. */
 const REFRESH_MS = 3_000;
 
 export function Wallet() {
@@ -63,7 +63,9 @@ function Balance({ client }: { readonly client: NodeClient }) {
   useLayoutEffect(() => onActionEnded(() => loader.invalidate()), [loader]);
   // The list below says why the node does not answer.
   if (loader.data.value === undefined) return null;
-  const { confirmedSat, unconfirmedSat, frozenSat, reservedForFeesSat, warning } = loader.data.value.onchain;
+  const { confirmedSat, unconfirmedSat, frozenSat, reservedForFeesSat, warning, depositNote } =
+    loader.data.value.onchain;
+  const { unspendable = [] } = loader.data.value;
   return (
     <div class="panel stack balance">
       <Facts
@@ -74,6 +76,12 @@ function Balance({ client }: { readonly client: NodeClient }) {
           'Fee reserve': <Sat msat={satToMsat(reservedForFeesSat)} />,
         }}
       />
+      {unspendable.map(({ cause, text }) => (
+        <p key={cause} class="muted">
+          {withCode(`${text}.`)}
+        </p>
+      ))}
+      <DepositNote text={depositNote} />
       <Warnings texts={[warning]} />
     </div>
   );

@@ -4,6 +4,7 @@ import { bytesOf, displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { findChannel, findLiveChannel, findOnlyChannel } from '../../../../../src/api/answers/refs/find-channel.ts';
 import { findNode } from '../../../../../src/api/answers/refs/find-node.ts';
 import { findWaitingTransaction, findWalletTransaction } from '../../../../../src/api/answers/refs/find-transaction.ts';
+import { Deposits } from '../../../../../src/bitcoin/wallet/deposits.ts';
 import type { HistoryEntry } from '../../../../../src/bitcoin/wallet/records.ts';
 import { contract } from '../../../../../src/features/all/contract.ts';
 import { world } from '../../../../harness/api/channels-node.ts';
@@ -79,7 +80,10 @@ describe('a transaction of the wallet', () => {
       feeSat: undefined,
       conflicted: false,
     });
-    const wallet = { listTransactions: () => [entry('abcd1', 7), entry('abcd2')] };
+    const wallet = {
+      listTransactions: () => [entry('abcd1', 7), entry('abcd2')],
+      deposits: new Deposits(Boolean, Boolean),
+    };
     expect(findWalletTransaction(wallet, 'abcd1')).toBe(entry('abcd1').txid);
     expect(() => findWalletTransaction(wallet, 'abcd')).toThrow(
       'abcd100000000000  block 7\n  abcd200000000000  unconfirmed',

@@ -1,0 +1,118 @@
+/**
+ * Finds the mempool transactions that pay a wallet. bitcoind cannot list what is new in its mempool, so we list all
+ * txids, and fetch each transaction that the previous list lacked.
+ */
+import { Transaction } from 'bitcoinjs-lib';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/tasks.ts';
+import { btcToSat } from './amounts.ts';
+import { answers, ask, missingAs, NOT_FOUND } from './answers.ts';
+import type { ChainRpc } from './chain.ts';
+import { ChainForbiddenError } from './errors.ts';
+import { TxidSet } from './txid-set.ts';
+
+const MIN_INTERVAL_MS = 2_000;
+/** A longer list is fetched less often, which keeps the cost of a second constant: 100,000 txids take 10 seconds. */
+const INTERVAL_MS_PER_TXID = 0.1;
+/** Listing takes at most one part in so many of the time, which protects a slow bitcoind and a slow connection. */
+const INTERVAL_PER_LISTING = 20;
+/** So many standard transactions fit in one response, even if all have the maximum size. */
+const BATCH = 50;
+
+export interface MempoolListener {
+  /** Tells whether a transaction with an output to this script is wanted. */
+  wants(script: Uint8Array): boolean;
+  onFound(transactions: readonly Transaction[]): void;
+  /**
+   * Called after each list of the mempool, and after `onFound` for the transactions that were new in that list.
+   * Resolves with false if the listener needs another list, even of an unchanged mempool.
+   */
+  onListed(isListed: (txid: DisplayTxid) => boolean): Promise<boolean>;
+  /** The watch goes on after an error, unless `isFinal`. */
+  onError(error: unknown, isFinal: boolean): void;
+}
+
+export interface FeeAndWeight {
+  readonly feeSat: Sat;
+  readonly weight: number;
+}
+
+export interface MempoolEntry extends FeeAndWeight {
+  readonly withAncestors: FeeAndWeight;
+}
+
+export interface MempoolOptions {
+  readonly rpc: ChainRpc;
+  readonly clock: Clock;
+  /** The interval of the polls for new blocks. The mempool is listed no more often than that. */
+  readonly pollIntervalMs: number;
+  /** Resolves once the mempool may have changed. A simulation uses it to skip the hours in which nothing happens. */
+  readonly nextChange?: (() => Promise<void>) | undefined;
+}
+
+/** Reads the mempool of a bitcoind. */
+export class Mempool {
+  readonly #options: MempoolOptions;
+
+  constructor(options: MempoolOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if the transaction is not in the mempool. */
+  async entry(txid: DisplayTxid): Promise<MempoolEntry | undefined> {
+    const entry = await missingAs(NOT_FOUND, ask(this.#options.rpc, answers.mempoolEntry, 'getmempoolentry', [txid]));
+    if (entry === undefined) return undefined;
+    const { vsize, ancestorsize, fees } = entry;
+    return {
+      feeSat: btcToSat(fees.base) ?? 0n,
+      weight: 4 * vsize,
+      withAncestors: { feeSat: btcToSat(fees.ancestor) ?? 0n, weight: 4 * ancestorsize },
+    };
+  }
+
+  /** Watches the mempool until `signal` aborts. It makes one request at a time, so blocks always have a connection. */
+  async watch(listener: MempoolListener, signal: AbortSignal): Promise<void> {
+    const { clock, pollIntervalMs, nextChange } = this.#options;
+    const minMs = Math.max(MIN_INTERVAL_MS, pollIntervalMs);
+    let listed = new TxidSet();
+    /** The newest txids are at the end, so that a new deposit does not wait for the backlog after a start. */
+    let unread: DisplayTxid[] = [];
+    while (!signal.aborted) {
+      const beganMs = clock.now();
+      let [dueMs, changed] = [beganMs + minMs, nextChange?.()];
+      try {
+        const txids = await ask(this.#options.rpc, answers.txids, 'getrawmempool');
+        const listingMs = clock.now() - beganMs;
+        dueMs = beganMs + Math.max(minMs, txids.length * INTERVAL_MS_PER_TXID, listingMs * INTERVAL_PER_LISTING);
+        const [before, now] = [listed, new TxidSet(txids.length)];
+        for (const txid of txids) now.add(txid);
+        listed = now;
+        unread = unread.filter((txid) => now.has(txid)).concat(txids.filter((txid) => !before.has(txid)));
+        while (unread.length > 0 && clock.now() < dueMs && !signal.aborted) {
+          const found = await this.#wanted(unread.slice(-BATCH), listener);
+          unread.splice(-BATCH);
+          if (found.length > 0 && !signal.aborted) listener.onFound(found);
+        }
+        if (signal.aborted || !(await listener.onListed((txid) => now.has(txid)))) changed = undefined;
+      } catch (error) {
+        if (signal.aborted) return;
+        const isFinal = error instanceof ChainForbiddenError;
+        listener.onError(error, isFinal);
+        if (isFinal) return;
+        [dueMs, changed] = [Math.max(dueMs, clock.now() + minMs), undefined];
+      }
+      await sleep(clock, Math.max(0, dueMs - clock.now()), signal);
+      if (unread.length === 0) await changed;
+    }
+  }
+
+  async #wanted(txids: readonly DisplayTxid[], listener: MempoolListener): Promise<Transaction[]> {
+    const hexes = await Promise.all(
+      txids.map((txid) => missingAs(NOT_FOUND, ask(this.#options.rpc, answers.hex, 'getrawtransaction', [txid]))),
+    );
+    return hexes
+      .flatMap((hex) => (hex === undefined ? [] : Transaction.fromHex(hex)))
+      .filter(({ outs }) => outs.some(({ script }) => listener.wants(script)));
+  }
+}

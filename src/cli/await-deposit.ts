@@ -1,0 +1,36 @@
+/** Lets `open --wait` wait for a deposit. */
+import { ApiError } from '../api/errors.ts';
+import { harmless } from '../common/text.ts';
+import type { Input } from '../sdk/client/client.ts';
+import type { Call } from './command.ts';
+
+/**
+ * Resolves once no unconfirmed deposit stands between the wallet and this transaction. If the funds are still lacking
+ * then, for example because the deposit was dropped, the command itself says so.
+ */
+export async function awaitDeposit(
+  { client, progress, note }: Call<unknown>,
+  question: Input<'estimatefee'>,
+): Promise<void> {
+  const awaitedFor = (): Promise<string | undefined> =>
+    client.estimatefee(question).then(
+      () => undefined,
+      (error: unknown) => {
+        if (!(error instanceof ApiError)) throw error;
+        if (error.details.problem === 'unconfirmed') return error.message;
+        return error.details.awaitsDeposit === true ? error.hint : undefined;
+      },
+    );
+  const events = await client.events(['deposit', 'block']);
+  try {
+    const reason = await awaitedFor();
+    if (reason === undefined) return;
+    note(`Waiting for funds. Nothing is opened if you stop this command now.\n${harmless(reason)}\n`);
+    progress.show('waiting for the deposit to confirm …');
+    do await events.next();
+    while ((await awaitedFor()) !== undefined);
+  } finally {
+    events.close();
+    progress.clear();
+  }
+}
