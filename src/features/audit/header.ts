@@ -13,7 +13,7 @@ import type { NodeNotes } from './notes.ts';
 
 export const AUDIT_FORMAT = 'runnel-audit';
 /** `versionFor` says which of these a file gets. */
-const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11];
 
 /**
  * This text is signed with each header, so that the signature can never be valid for a message of the Lightning

@@ -4,12 +4,14 @@
  * Version 3 does the same for a reader of version 2 and the events of splices that it lacks, version 4 for the
  * digests of onions, version 5 for zero-fee commitments and dual funding, and version 6 for the RBF attempts that such a
  * channel keeps. Version 7 has the node's notes in its header, version 8 a `max_htlc_outputs`, version 9 a
- * fulfillment payload, and version 10 an attestation or the channel's blocks. All other files keep version 1, so that every reader opens them.
+ * fulfillment payload, version 10 an attestation or the channel's blocks, and version 11 a Taproot input of the node.
+ * All other files keep version 1, so that every reader opens them.
  */
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/funding-views.ts';
+import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
 import { decodeMessage } from '../../../protocols/wire/messages.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
@@ -82,7 +84,19 @@ function needsVersion9({ event, wire }: JournalEntry): boolean {
   return isFulfill && wire !== undefined && 'fulfillmentPayload' in decodeMessage(wire);
 }
 
+function needsVersion11(event: JournalEvent): boolean {
+  const hasTaproot = ({ contribution }: { readonly contribution: Contribution }): boolean =>
+    contribution.inputs.some(({ path }) => path.isTaproot);
+  if (event.type === 'spliceApproved') return event.part !== undefined && hasTaproot(event.part);
+  if (event.type !== 'checkpoint') return event.type === 'splice' && hasTaproot(event);
+  const { spliceRequest, splices, openingAttempts, unlockedSplice } = event.snapshot.data;
+  return [spliceRequest, splices, openingAttempts, unlockedSplice?.splices]
+    .flat()
+    .some((each) => each && hasTaproot(each));
+}
+
 export function versionFor(entries: readonly ChainedEntry[]): number {
+  if (entries.some(({ entry }) => needsVersion11(entry.event))) return 11;
   if (entries.some(({ entry }) => needsVersion9(entry))) return 9;
   if (entries.some(({ entry }) => needsVersion5(entry.event)))
     return entries.some(({ entry }) => needsVersion6(entry.event)) ? 6 : 5;

@@ -183,7 +183,7 @@ describe('a file that somebody else made', () => {
 
   it('of a later version is refused as such', () => {
     const [line] = linesOf(ends[0]);
-    expect(() => verifyAudit(inFile(`${line!.replace(/"version":\d/, '"version":11')}\n`))).toThrow(
+    expect(() => verifyAudit(inFile(`${line!.replace(/"version":\d/, '"version":12')}\n`))).toThrow(
       expect.objectContaining({ code: 'audit_newer' }),
     );
   });
