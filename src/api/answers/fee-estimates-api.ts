@@ -13,7 +13,7 @@ import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { checkDepositAwaited } from './channels/open-advice.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
-import { FUNDING_SCRIPT, largestChannel } from './channels/open-plan.ts';
+import { FUNDING_SCRIPT, largestChannel, mayBeInteractive } from './channels/open-plan.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
 import { planIn, planOut, scriptOut, spliceFeerate } from './channels/splice-api.ts';
 import { planDepositBump } from './closing/bump-deposit.ts';
@@ -87,7 +87,9 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const share = amountSat / BigInt(numChannels);
     const outputs = Array.from({ length: numChannels }, () => ({ script: FUNDING_SCRIPT, amountSat: share }));
     return rehearsed(() => {
-      const fund = () => wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE, choice });
+      const isInteractive = mayBeInteractive(node, numChannels);
+      const fund = () =>
+        wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE, choice, isInteractive });
       const { feeSat } = choice === undefined ? fund() : node.reserve.withNewChannels(numChannels, fund);
       return { feeSat, amountSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     });

@@ -9,7 +9,7 @@ import type { ApiNode } from '../../core-parts.ts';
 import { ApiError, hintOf, kindOf } from '../../errors.ts';
 import { depositHint, fundsDetails } from '../funds-hints.ts';
 import { comingSat, explainFunds } from '../unspendable.ts';
-import { FUNDING_SCRIPT, fundingFeeSat, termsOf, type FundingTerms } from './open-plan.ts';
+import { FUNDING_SCRIPT, fundingFeeSat, mayBeInteractive, termsOf, type FundingTerms } from './open-plan.ts';
 
 /** Each dry run reveals one limit: the balance, the fee reserve, the weight, or the fee of another input. */
 const MAX_DRY_RUNS = 5;
@@ -130,9 +130,10 @@ function shortfall(node: ApiNode, { totalSat, numChannels, feeratePerKw }: Wante
  * Returns the largest total, up to the wanted one, for which a dry run builds a funding transaction. Returns 0 if there is
  * none, and undefined if the wallet refuses for a reason other than the amount.
  */
-function largestFunding({ wallet }: ApiNode, wanted: Wanted): Sat | undefined {
+function largestFunding({ wallet, options }: ApiNode, wanted: Wanted): Sat | undefined {
   const { numChannels, feeratePerKw, needsChange } = wanted;
   const count = BigInt(numChannels);
+  const isInteractive = mayBeInteractive({ options }, numChannels);
   let { totalSat } = wanted;
   for (let run = 0; run < MAX_DRY_RUNS && totalSat > 0n; run++) {
     const shareOf = (index: number): Sat => totalSat / count + (index === 0 ? totalSat % count : 0n);
@@ -141,7 +142,9 @@ function largestFunding({ wallet }: ApiNode, wanted: Wanted): Sat | undefined {
       amountSat: shareOf(index),
     }));
     try {
-      wallet.dryRun(() => wallet.fundTransaction({ outputs, feeratePerKw, needsChange, reference: 'open advice' }));
+      wallet.dryRun(() =>
+        wallet.fundTransaction({ outputs, feeratePerKw, needsChange, isInteractive, reference: 'open advice' }),
+      );
       return totalSat;
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;

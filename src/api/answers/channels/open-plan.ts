@@ -25,11 +25,17 @@ export const termsOf = (requests: readonly OpenRequest[]): FundingTerms => ({
   choice: requests[0]?.choice,
 });
 
+/** A dual-funded open pays more for a Taproot input. An estimate knows no peer, so all plans assume the higher fee. */
+export const mayBeInteractive = ({ options }: Pick<ApiNode, 'options'>, numChannels: number): boolean =>
+  options.dualFunding === true && numChannels === 1;
+
 /** Returns the fee of funding channels of these amounts, with the fee reserve that they need. Throws `WalletError`. */
-export function fundingFeeSat({ wallet, reserve }: ApiNode, amountsSat: readonly Sat[], terms: FundingTerms): Sat {
+export function fundingFeeSat(node: ApiNode, amountsSat: readonly Sat[], terms: FundingTerms): Sat {
+  const { wallet, reserve } = node;
+  const isInteractive = mayBeInteractive(node, amountsSat.length);
   const outputs = amountsSat.map((amountSat) => ({ script: FUNDING_SCRIPT, amountSat }));
   return reserve.withNewChannels(outputs.length, () =>
-    wallet.dryRun(() => wallet.fundTransaction({ outputs, reference: 'open plan', ...terms }).feeSat),
+    wallet.dryRun(() => wallet.fundTransaction({ outputs, reference: 'open plan', isInteractive, ...terms }).feeSat),
   );
 }
 
@@ -44,12 +50,12 @@ export function largestChannel(
 ): { readonly amountSat: Sat; readonly choice: UtxoChoice | undefined } {
   const { wallet, reserve, peers, options } = node;
   const { minFundingSatoshis, maxFundingSatoshis } = options.channelPolicy;
-  const mayBeDualFunded = nodeId !== undefined && peers.canFundTogether(nodeId);
   const { transaction, outputIndexes } = reserve.withNewChannels(1, () =>
     wallet.dryRun(() =>
-      wallet.fundAll(FUNDING_SCRIPT, { reference: 'open plan', isInteractive: mayBeDualFunded, ...terms }),
+      wallet.fundAll(FUNDING_SCRIPT, { reference: 'open plan', isInteractive: mayBeInteractive(node, 1), ...terms }),
     ),
   );
+  const mayBeDualFunded = nodeId !== undefined && peers.canFundTogether(nodeId);
   const marginSat = mayBeDualFunded ? feeFor(openingWeight(false), terms.feeratePerKw) : 0n;
   const amountSat = (transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n) - marginSat;
   if (amountSat < minFundingSatoshis) {
