@@ -1,6 +1,7 @@
 /** Opens the victim's channels once in a process, and keeps the result as an image from which lives begin. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
+import { p2tr } from '../../../../protocols/crypto/taproot.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { imageOf, type DatabaseImage } from '../../../adapters/sqlite/database-image.ts';
 import { MIN_HTLC_OUTPUTS } from '../../../lightning/fees/htlc-slots.ts';
@@ -8,6 +9,7 @@ import { optionsOf } from '../in-process/node-options.ts';
 import type { ChainImage } from '../simulated/chain.ts';
 import { Mesh } from '../simulated/mesh.ts';
 import type { MeshNode } from '../simulated/node.ts';
+import { signerOf } from '../simulated/signers.ts';
 import { ELSEWHERE } from '../simulated/splices.ts';
 import { drainingTransaction } from '../simulated/wallets.ts';
 import { PURSE_OUTPUT } from './purse.ts';
@@ -46,6 +48,8 @@ export interface Opening {
   readonly database: DatabaseImage;
   /** The victim's wallet has given these out, for the coins of a life. */
   readonly scripts: readonly Uint8Array[];
+  /** The victim's wallet watches these. */
+  readonly taprootScripts: readonly Uint8Array[];
   /** Each neighbour's end of its channel. */
   readonly channels: ReadonlyMap<NeighbourName, ChannelSnapshot>;
 }
@@ -109,12 +113,16 @@ async function open(
     await mesh.runFor(1_000);
     const channels = new Map(NEIGHBOURS.map((name) => [name, snapshotOf(mesh.named(name))]));
     const scripts = coinsOf(victim).map(({ script }) => script);
+    const taprootScripts = scripts.map((_, index) =>
+      p2tr(signerOf(VICTIM).onchain.publicKey({ chain: 0, index: index >> 1, isTaproot: true })),
+    );
     await mesh.outcome(victim.stop());
     return {
       timeMs: mesh.clock.now(),
       chain: mesh.chain.image(),
       database: imageOf(victim.database),
       scripts,
+      taprootScripts,
       channels,
     };
   } finally {

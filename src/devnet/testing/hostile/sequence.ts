@@ -78,6 +78,11 @@ const schemas = MOVES.map(({ schema }) => schema) as unknown as [z.ZodObject, ..
 export const sequenceSchema = circumstances.extend({
   /** Even seeds draw a sequence with a cluster mempool, and its variations keep that. */
   mempool: z.enum(mempoolKinds).optional(),
+  /**
+   * With `deposits`, every other UTXO that a wallet starts with is Taproot, beginning with the first. With `change`, the
+   * nodes also have Taproot as their default. The seed decides, and variations keep that.
+   */
+  taproot: z.enum(['deposits', 'change']).optional(),
   moves: z
     .array(z.discriminatedUnion('kind', schemas, 'expected a move of hostile/moves.ts') as unknown as z.ZodType<Move>)
     .max(MAX_MOVES)
@@ -220,7 +225,15 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
     ...(hasFaults && random.chance(50) ? richWallet(dice) : walletOf(dice)),
   };
   const rules = seed % 2 === 0 && ({ mempool: 'cluster' } as const);
-  let sequence: Sequence = { ...drawn, ...rules, seed, members: membersOf(new Set(features), dice), moves: [] };
+  const taproot = seed % 3 > 0 && ({ taproot: seed % 3 === 1 ? 'deposits' : 'change' } as const);
+  let sequence: Sequence = {
+    ...drawn,
+    ...rules,
+    ...taproot,
+    seed,
+    members: membersOf(new Set(features), dice),
+    moves: [],
+  };
   const add = adderOf(features, random);
   for (const opening of features.flatMap((feature) => OPENED_BY[feature] ?? []))
     sequence = add(sequence, -1, ({ kind }) => kind === opening);

@@ -48,11 +48,15 @@ export class World {
   readonly effects: Record<Effect, number> = noEffects() as Record<Effect, number>;
   deepestReorg = 0;
   readonly #repeated: { readonly act: () => void; readonly lastHeight: number; readonly isEarly: boolean }[] = [];
+  readonly #hasTaproot: boolean;
   #script: Uint8Array = new Uint8Array();
 
   constructor(plan: Sequence, members: readonly Member[], opening: Opening, mesh: Mesh) {
     this.mesh = mesh;
     this.owners = members.map((member) => new Owner(member, mesh, members));
+    this.#hasTaproot = plan.taproot !== undefined;
+    if (plan.taproot === 'change')
+      for (const { self } of this.owners) self.options = { ...self.options, addressType: 'p2tr' };
     this.honest = this.owners.filter(({ member }) => member.isHonest);
     const { self: victim } = (this.victim = this.owners[0] as Owner);
     victim.database = mesh.world.databases.take(opening.database);
@@ -92,11 +96,18 @@ export class World {
     return this.tactics.filter(({ peer }) => (name === CROWD ? peer.name.startsWith('sybil') : peer.name === name));
   }
 
+  typeOfDeposit(index: number): 'p2wpkh' | 'p2tr' {
+    return this.#hasTaproot && index % 2 === 0 ? 'p2tr' : 'p2wpkh';
+  }
+
   /** Fills the wallets and starts the nodes. */
-  async begin(plan: Sequence, { scripts }: Opening): Promise<void> {
+  async begin(plan: Sequence, opening: Opening): Promise<void> {
     const { mesh, victim, market } = this;
     const { count = 0, sat = 0 } = plan.smallCoins ?? {};
     const coinsSat = [...plan.coinsSat, ...Array<number>(count).fill(sat)].map(BigInt);
+    const scripts = opening.scripts.map((each, index) =>
+      this.typeOfDeposit(index) === 'p2tr' ? opening.taprootScripts[index] : each,
+    );
     const script = (this.#script = scripts[0] as Uint8Array);
     mesh.chain.fund(coinsSat.map((amountSat, index) => ({ script: scripts[index] ?? script, amountSat })));
     this.blocks.noteTip();

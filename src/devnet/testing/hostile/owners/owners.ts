@@ -119,7 +119,10 @@ export class Owners {
   async #fund(): Promise<void> {
     const { mesh, owners, blocks } = this.#world;
     const coins = owners.flatMap(({ member, node }) =>
-      member.coinsSat.map((sat) => ({ script: node.wallet.newAddress().script, amountSat: BigInt(sat) })),
+      member.coinsSat.map((sat, index) => ({
+        script: node.wallet.newAddress(this.#world.typeOfDeposit(index)).script,
+        amountSat: BigInt(sat),
+      })),
     );
     mesh.chain.fund([{ script: OUTSIDE_SCRIPT, amountSat: OUTSIDE_COIN_SAT }, ...coins]);
     const mined = blocks.noteTip();

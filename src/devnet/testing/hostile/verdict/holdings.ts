@@ -5,6 +5,7 @@ import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { feeOf, onFirstFunding } from '../../../../../machines/channel/splice/funding-views.ts';
 import type { CommitmentOutput } from '../../../../../machines/commitment/commitment-transaction.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
+import { isP2tr } from '../../../../../protocols/crypto/taproot.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Msat, type Sat } from '../../../../../protocols/units.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
@@ -35,8 +36,9 @@ export interface DualFunding {
 }
 
 const P2WPKH_BYTES = 22;
-/** A coin adds at least this weight to a transaction. */
-const COIN_WEIGHT = 268;
+const hasWalletForm = (script: Uint8Array): boolean => script.length === P2WPKH_BYTES || isP2tr(script);
+/** A UTXO adds at least this weight to a transaction. */
+const minWeightOf = ({ script }: { readonly script: Uint8Array }): number => (isP2tr(script) ? 230 : 268);
 
 export class Holdings {
   /** The outputs of the ended channels, by their keys. */
@@ -103,7 +105,7 @@ export class Holdings {
         return false;
       // The `to_remote` of a zero-fee commitment has the form of a coin.
       const isCoin = ({ script }: { script: Uint8Array }, place: number): boolean =>
-        script.length === P2WPKH_BYTES && !toRemotes.has(spends[place] ?? '');
+        hasWalletForm(script) && !toRemotes.has(spends[place] ?? '');
       return this.#world.mesh.chain
         .spentBy(transaction)
         .filter(isCoin)
@@ -121,7 +123,7 @@ export class Holdings {
       const coins = spent.filter(isOwn);
       if (coins.length === 0 || coins.length === spent.length) return [];
       const paidSat = sumOf(coins.map(({ value }) => value)) - sumOf(change.map(({ value }) => value));
-      const othersWeight = (spent.length - coins.length) * COIN_WEIGHT;
+      const othersWeight = spent.reduce((sum, each) => sum + (isOwn(each) ? 0 : minWeightOf(each)), 0);
       return { mined, feeSat: paidSat - data.dualFunding.localContributionSat, weight: mined.weight - othersWeight };
     });
   }
@@ -153,9 +155,7 @@ export class Holdings {
     const { wallet } = this.#owner.self.node;
     this.#received ??= this.#world.blocks.mined.flatMap(({ transaction, txid, height }) =>
       transaction.outs.flatMap(({ script, value: amountSat }, outputIndex) =>
-        script.length === P2WPKH_BYTES && wallet.owns(script)
-          ? { txid: txidOf(txid), outputIndex, amountSat, height }
-          : [],
+        hasWalletForm(script) && wallet.owns(script) ? { txid: txidOf(txid), outputIndex, amountSat, height } : [],
       ),
     );
     return this.#received.filter(
