@@ -118,6 +118,29 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
     }
   });
 
+  it("have the addresses of a node's exported descriptors, and accept its spends of both types", async () => {
+    const bob = peers[0]!;
+    const { descriptors } = await bob.descriptors();
+    expect((await runnel(['--datadir', daemons.dataDirOf('bob'), 'descriptors'])).stdout.trim().split('\n')).toEqual(
+      descriptors.map((each) => each.descriptor),
+    );
+    const derived = async (type: string, isChange: boolean): Promise<string> => {
+      const { descriptor: text, nextIndex } = descriptors.find(
+        (each) => each.type === type && each.isChange === isChange,
+      )!;
+      return ((await chain.rpc.call('deriveaddresses', [text, [nextIndex, nextIndex]])) as string[])[0]!;
+    };
+    for (const type of ['p2wpkh', 'p2tr'] as const) {
+      expect((await bob.newaddress({ type })).address).toBe(await derived(type, false));
+      for (const isChange of [false, true]) await chain.mine(1, await derived(type, isChange));
+    }
+    await mine(100);
+    expect((await bob.utxos()).utxos).toHaveLength(4);
+    const { txid } = await bob.withdraw({ address: (await bob.newaddress()).address, all: true, feeratePerKw: 253 });
+    expect(await chain.rpc.call('getrawmempool')).toEqual([txid]);
+    await mine(1);
+  });
+
   it('fund channels, and receive the money of closed channels and the surplus of the hot wallet', async () => {
     const [bob, carol] = (await Promise.all(peers.map(async (peer) => (await peer.getinfo()).nodeId))) as [
       string,
@@ -127,7 +150,8 @@ describe.skipIf(bitcoind === undefined)('cold funds in the wallet of bitcoind', 
     const funded = async (prefixes: readonly string[], amountsBtc: readonly number[]) => {
       const inputs = await Promise.all(prefixes.map(async (prefix) => (await coinsOf(prefix))[0]));
       const outputs: object[] = [];
-      for (const amount of amountsBtc) outputs.push({ [(await shop.newaddress()).address]: amount });
+      for (const amount of amountsBtc)
+        outputs.push({ [(await shop.newaddress({ type: outputs.length === 1 ? 'p2tr' : 'p2wpkh' })).address]: amount });
       return wallet<{ psbt: string }>('savings', 'walletcreatefundedpsbt', inputs, outputs, 0, {
         fee_rate: 3,
         change_type: 'bech32m',

@@ -55,17 +55,20 @@ async function mineUntil(what: string, probe: () => Promise<string | undefined>)
   });
 }
 
+const TYPES = ['p2wpkh', 'p2tr'] as const;
+
 describe('a machine is lost', () => {
   it('and its 24 words and its backup restore the wallet and the channels’ money on another machine', async () => {
     const [alice, bob] = cluster.nodes as [NodeProcess, NodeProcess];
     const { invoice } = await bob.client.invoice({ amountMsat: 12_345_678n });
     await alice.client.pay({ invoice: invoice! });
     // A shop shows many addresses that nobody pays.
-    for (let shown = 0; shown < 150; shown++) await alice.client.newaddress();
+    for (let shown = 0; shown < 150; shown++) for (const type of TYPES) await alice.client.newaddress({ type });
     const hadSat = await onchainSat(alice.client);
-    await bob.client.withdraw({ address: (await alice.client.newaddress()).address, amountSat: 50_000n });
+    for (const type of TYPES)
+      await bob.client.withdraw({ address: (await alice.client.newaddress({ type })).address, amountSat: 50_000n });
     await mineUntil('the coin has come', async () =>
-      (await onchainSat(alice.client)) > hadSat ? undefined : 'it is not in the wallet',
+      (await onchainSat(alice.client)) === hadSat + 100_000n ? undefined : 'it is not in the wallet',
     );
     const inWalletSat = await onchainSat(alice.client);
     const [channel] = (await alice.client.channels()).channels;

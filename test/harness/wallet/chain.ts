@@ -3,7 +3,7 @@ import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import type { BlockRef } from '../../../src/bitcoin/chain/chain.ts';
 import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
 import { enforcement } from '../../../src/bitcoin/sweep/enforcement.ts';
-import { type PaidTransaction, Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
+import { type AddressType, type PaidTransaction, Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { Key, output, spend, TestChain, type Spendable } from '../chain/fixtures.ts';
 
@@ -19,6 +19,7 @@ export interface WalletChainOptions {
   readonly htlcNeedSat?: () => bigint;
   readonly enforcement?: () => typeof NO_HTLCS;
   readonly gapLimit?: number;
+  readonly addressType?: AddressType;
   readonly waitingCloses?: () => readonly PaidTransaction[];
 }
 
@@ -52,6 +53,7 @@ export class WalletChain {
       signer,
       network: 'regtest',
       gapLimit,
+      addressType: this.#options.addressType,
       ...(reserveSat && { reserveSat }),
       ...(this.#options.enforcement && { enforcement: this.#options.enforcement }),
       ...(htlcNeedSat && { enforcement: () => ({ ...NO_HTLCS, neededSat: htlcNeedSat() }) }),
@@ -106,7 +108,11 @@ export class WalletChain {
 
   /** Coins of these amounts for the wallet, in a block. */
   deposit(...amounts: readonly bigint[]): Transaction {
-    const outputs = amounts.map((value) => ({ script: this.wallet.newAddress().script, value }));
+    return this.depositTo(undefined, ...amounts);
+  }
+
+  depositTo(type: AddressType | undefined, ...amounts: readonly bigint[]): Transaction {
+    const outputs = amounts.map((value) => ({ script: this.wallet.newAddress(type).script, value }));
     const transaction = spend([this.chain.fund()], { outputs });
     this.chain.send(transaction);
     this.mine();

@@ -16,7 +16,7 @@ export const signer: Signer = {
   onchain: {
     ...plainSigner.onchain,
     publicKey(path) {
-      const key = `${path.chain}/${path.index}`;
+      const key = `${path.isTaproot}/${path.chain}/${path.index}`;
       const publicKey = publicKeys.get(key) ?? plainSigner.onchain.publicKey(path);
       publicKeys.set(key, publicKey);
       return publicKey;

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
 import type { Utxo } from '../../../../src/bitcoin/wallet/records.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
+import { foreignTransaction, newWallet, TestChain } from '../../../harness/wallet/fixtures.ts';
 import { equalAmounts, walletWith } from '../../../harness/wallet/many-coins.ts';
 
 /** Counts how often the work reads a field of the items. Unlike its time, that is the same on every machine. */
@@ -32,6 +33,19 @@ describe('ten times as many inputs take about ten times the work', () => {
   it('to sign', () => {
     const cost = (count: number): number => {
       const { wallet, transaction } = withdrawal(count);
+      return readsOf(transaction.ins, 'hash', () => wallet.signInputs(transaction));
+    };
+    expect(growth(cost)).toBeLessThan(12);
+  });
+
+  it('to sign by Taproot', () => {
+    const cost = (count: number): number => {
+      const [wallet, chain] = [newWallet(), new TestChain()];
+      const { script, address } = wallet.newAddress('p2tr');
+      wallet.handleChainEvent(
+        chain.mine([foreignTransaction(equalAmounts(count).map((amountSat) => ({ script, amountSat })))]),
+      );
+      const { transaction } = wallet.buildSend({ address, amountSat: 'all', feeratePerKw: 253, reference: 'all' });
       return readsOf(transaction.ins, 'hash', () => wallet.signInputs(transaction));
     };
     expect(growth(cost)).toBeLessThan(12);

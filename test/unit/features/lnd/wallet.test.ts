@@ -89,8 +89,18 @@ test('a frozen UTXO counts as locked, and is not listed', async () => {
   expect((await alice.call(method.walletBalance)).totalBalance).toBe(0n);
 });
 
+test.each([AddressType.TAPROOT_PUBKEY, AddressType.UNUSED_TAPROOT_PUBKEY])('the type %i is Taproot', async (type) => {
+  const { address } = await alice.call(method.newAddress, { type });
+  expect(address).toMatch(/^bcrt1p/);
+  await mesh.faucet(address, 50_000n);
+  const { utxos } = await alice.call(WalletKit.method.listUnspent);
+  expect(utxos.find((utxo) => utxo.address === address)?.addressType).toBe(AddressType.TAPROOT_PUBKEY);
+});
+
 test('an address type, an account or a message that the wallet lacks is refused', async () => {
-  await expect(alice.call(method.newAddress, { type: AddressType.TAPROOT_PUBKEY })).rejects.toThrow('the field type');
+  await expect(alice.call(method.newAddress, { type: AddressType.NESTED_PUBKEY_HASH })).rejects.toThrow(
+    'the field type',
+  );
   await expect(alice.call(method.walletBalance, { account: 'savings' })).rejects.toThrow("'savings' not found");
   await expect(alice.call(method.signMessage, { msg: Uint8Array.of(0xff) })).rejects.toThrow('the field msg');
 });
