@@ -52,6 +52,8 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.seesHeading('Next step: deposit bitcoin');
     await expectSound(visitor);
     await visitor.clicks('button', 'Deposit');
+    await visitor.clicks('button', 'Use a Taproot address');
+    await visitor.sees('Use a native segwit address');
     await bob.withdraw({ address: await scans(visitor), amountSat: 900_000n });
     await mesh.mine(1);
 

@@ -24,9 +24,13 @@ export function Deposit({ client }: { readonly client: NodeClient }) {
   );
 }
 
+const isTaproot = (address: string): boolean => /^[a-z]+1p/.test(address);
+
 function NewAddress({ client }: { readonly client: NodeClient }) {
+  const chosen = useSignal<'p2wpkh' | 'p2tr'>();
+  const type = chosen.value;
   // `useLoader` would change the address after a lost connection, while somebody compares it.
-  const loader = useMemo(() => new Loader(() => client.call('newaddress', {})), [client]);
+  const loader = useMemo(() => new Loader(() => client.call('newaddress', { type })), [client, type]);
   useEffect(() => () => loader.end(), [loader]);
   return (
     <Result>
@@ -38,6 +42,9 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
           ) : (
             <>
               <p>Send bitcoin to this address of the node's on-chain wallet.</p>
+              <button type="button" onClick={() => (chosen.value = isTaproot(address) ? 'p2wpkh' : 'p2tr')}>
+                {isTaproot(address) ? 'Use a native segwit address' : 'Use a Taproot address'}
+              </button>
               <Scannable scheme="bitcoin:" text={address} what="address" />
               <div role="status" class="asked">
                 <Arrivals client={client} address={address} otherwise="Waiting for a deposit" />
