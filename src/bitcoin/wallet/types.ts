@@ -81,7 +81,7 @@ export interface FundingRequest {
   readonly needsChange?: boolean;
   /**
    * True for our part of a splice or a dual-funded open. Each input then pays for the weight of a P2WPKH input, since a
-   * peer may assume a witness of 107 bytes before it sees ours (BOLT 3, "Calculating Fees for Collaborative Transaction").
+   * peer checks our fee before it sees our witnesses, and may assume that weight (BOLT 2, "The tx_complete Message").
    */
   readonly isInteractive?: boolean;
   /** A name for the UTXO reservation. It must be unique among the current reservations. */
