@@ -141,7 +141,7 @@ export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
   const [store, archived] = [new PaymentStore(database), new Archived(database)];
   return portionsOf(database, PAYMENTS, limit, (row) => {
     const { payment_hash: hash } = row;
-    const bought = purchaseOf(node, row);
+    const bought = readRow(database, ['purchases', hash], () => purchaseOf(node, row));
     if (bought === 'has credit') return undefined;
     const record = node.payments.getPayment(hash);
     const metadata = appMetadata(database, 'outgoing', row);
