@@ -78,7 +78,7 @@ describe('a node with Taproot UTXOs', () => {
     const { index, data } = channelOf(opener, accepter);
     const journal = channelStore.journal(index, 0, 10_000);
     expect(versionFor(journal)).toBe(11);
-    expect(verifyTexts(auditLines(journal, data, options.signer)).story).toBeDefined();
+    expect(verifyTexts(auditLines(journal, data, options.signer)).failure).toBeUndefined();
     await apiOf(mesh, opener).spliceIn({
       channel: (await apiOf(mesh, opener).channels({})).channels[0]!.channelId,
       all: true,
