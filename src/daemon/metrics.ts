@@ -1,5 +1,6 @@
 /** Gives Prometheus the numbers of a daemon. */
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
+import { measureDisk, type DiskSpace } from './disk-space.ts';
 import type { MetricsText } from './facade.ts';
 
 type Value = bigint | number;
@@ -64,4 +65,19 @@ export function countEach(names: readonly string[], found: readonly string[]): R
   const counts = Object.fromEntries(names.map((name) => [name, 0]));
   for (const name of found) counts[name] = (counts[name] ?? 0) + 1;
   return counts;
+}
+
+/** An unknown value is NaN, since 0 would set off an alert. */
+export function addDiskMetrics(registry: Registry, folder: string): void {
+  const gauge = (name: string, help: string, field: keyof DiskSpace): Gauge =>
+    new Gauge({
+      name,
+      help,
+      registers: [registry],
+      async collect() {
+        this.set((await measureDisk(folder))?.[field] ?? NaN);
+      },
+    });
+  gauge('runnel_disk_free_bytes', 'Free space on the disk of the data folder', 'freeBytes');
+  gauge('runnel_disk_wanted_bytes', 'Free space below which the alarm disk_low is raised', 'wantedBytes');
 }

@@ -1,4 +1,4 @@
-import { Histogram } from 'prom-client';
+import { Histogram, type Registry } from 'prom-client';
 import type { ApiNode } from '../api/core-parts.ts';
 import type { MetricsText } from './facade.ts';
 import { factsOf, metrics } from './metric-table.ts';
@@ -17,6 +17,10 @@ export class NodeMetrics {
       buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
       registers: [this.#metrics.registry],
     });
+  }
+
+  get registry(): Registry {
+    return this.#metrics.registry;
   }
 
   /** Runs turns and measures their time. */

@@ -46,6 +46,7 @@ import { networkLimitsOf } from './config/connection-settings.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { dialableOf, discoveryOf } from './discovery.ts';
+import { watchDisk } from './disk-space.ts';
 import { readAcceptedDamage } from './doctor/accepted-damage.ts';
 import { ROW_CHECKS } from './doctor/row-checks.ts';
 import { readEntryPoints } from './entry-points.ts';
@@ -54,6 +55,7 @@ import type { RunningNode, StartNode } from './facade.ts';
 import type { ReplicatedArchive } from './failover/replicated-archive.ts';
 import { loadSigner } from './load-signer.ts';
 import { originOfSeed } from './made-seed.ts';
+import { addDiskMetrics } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { openOwnStorage, type Storage } from './own-storage.ts';
@@ -122,6 +124,7 @@ async function startWith(
     const origin = originOfSeed(database, signer.node.nodeId, loaded.origin);
     if (lent === undefined) logCrypto(logger);
     const metrics = new NodeMetrics({ hasOwnProcess: lent === undefined });
+    if (lent === undefined) addDiskMetrics(metrics.registry, config.dataDir);
     const chainHash = bytesOf(CHAIN_HASHES[config.network]);
     const tor = watchTor(config, logger);
     release.push(() => tor?.stop());
@@ -225,6 +228,7 @@ async function startWith(
     const started = (node = await inSlices(building, setImmediate));
     tor?.start(started.alarms);
     await started.load();
+    release.push(watchDisk(config.dataDir, { alarms: started.alarms, logger }));
     // A working copy is checked by its folder, also while this machine does not lead.
     if (lent === undefined)
       release.push(

@@ -12,10 +12,11 @@ import type { Tower } from '../features/tower/tower.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError } from './config/config.ts';
 import { DATABASE_FILE } from './data-files.ts';
+import { watchDisk } from './disk-space.ts';
 import type { StartNode } from './facade.ts';
 import { noLimitedTokens } from './http/guard.ts';
 import { connectLightChain } from './light-connection.ts';
-import { countEach, Metrics, type Metric } from './metrics.ts';
+import { addDiskMetrics, countEach, Metrics, type Metric } from './metrics.ts';
 import { NodeLife } from './node-life.ts';
 import { openTower, type DaemonTower } from './open-tower.ts';
 import { towerStep } from './start-progress.ts';
@@ -54,9 +55,11 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   const connection = bitcoind ?? connectLightChain(config, logger, () => chainAlarms, dialer);
   const sleepWatch = new SleepWatch({ clock: systemClock, onWake: () => connection.chain.refresh?.() });
   sleepWatch.start();
+  const stopDiskWatch = watchDisk(config.dataDir, { alarms, logger });
   let opened: DaemonTower | undefined;
   const release = (): void => {
     sleepWatch.stop();
+    stopDiskWatch();
     tor?.stop();
     connection.close();
     opened?.close();
@@ -80,6 +83,7 @@ export const startTower: StartNode = async (config, logger, signal, files = {}) 
   if (!(await life.canBeAsked(signal))) logger.info('the tower waits for its chain: see `runnel tower guests`');
   const nodeApi = Object.fromEntries(methodNames.map((name) => [name, refuse])) as unknown as NodeApi;
   const metrics = new Metrics(towerMetrics);
+  addDiskMetrics(metrics.registry, config.dataDir);
   return {
     api: life.guard({ ...nodeApi, ...api }),
     events,

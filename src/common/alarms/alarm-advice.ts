@@ -66,6 +66,9 @@ export const alarmAdvice = {
   /** The peer has published a revoked commitment with an output that the node has no record of, and cannot claim. */
   penalty_incomplete:
     'keep the node running: the ledger counts this output as lost, but the node can still claim it if the peer spends it within 4,032 blocks; run `runnel doctor --data` and check the disk; cooperatively close any other channel whose past HTLCs are damaged',
+  /** The disk of the data folder has less than 1 GB free, or less than twice the size of its largest database. The alarm is mild until less than 100 MB is free. */
+  disk_low:
+    'free some space on that disk, but delete no file of the data folder: a daemon that cannot write misses its on-chain deadlines',
   /** The background integrity check has found damage in a database. */
   storage_damaged:
     'check the disk; a restart repairs indexes, the journal table and the gossip tables; if any other table is damaged, the node will not start again, so close its channels first; with failover, see "Damaged tables" in docs/operating/failover.md',

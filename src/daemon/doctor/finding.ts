@@ -40,6 +40,7 @@ const CHECK_OF_ALARM: Readonly<Record<string, Check['name']>> = {
   tower_refused: 'towers',
   tower_check_failed: 'towers',
   breach_found: 'towers',
+  disk_low: 'disk',
 };
 
 export const checkOf = ({ code }: Alarm): Check['name'] => CHECK_OF_ALARM[code] ?? 'node';

@@ -23,7 +23,7 @@ import type { RunningNode, StartNode } from '../facade.ts';
 import { failoverMetrics } from '../failover-metrics.ts';
 import { loadSigner } from '../load-signer.ts';
 import { originOfSeed } from '../made-seed.ts';
-import { Metrics } from '../metrics.ts';
+import { addDiskMetrics, Metrics } from '../metrics.ts';
 import type { Lent } from '../start-node.ts';
 import { Front } from './front.ts';
 import { openHost, openLog, type OpenHost } from './open-host.ts';
@@ -112,6 +112,7 @@ export async function startFailover(
   // A caller need not wait for `failed`. Without this handler its rejection would end the process.
   failed.catch(() => {});
   const metrics = new Metrics(failoverMetrics);
+  addDiskMetrics(metrics.registry, config.dataDir);
   const node = await answerWithin(systemClock, FIRST_ROLE_MS, Promise.race([first.promise, failed]));
   return {
     api: front.api,

@@ -26,6 +26,7 @@ import { SIGNER_CHECKSUMS } from '../../features/signer/schema.ts';
 import { serveSigner } from '../../features/signer/server.ts';
 import { ValidatingSigner } from '../../features/signer/validating-signer.ts';
 import { connectChain } from '../chain-connection.ts';
+import { CRITICAL_BYTES, watchDisk } from '../disk-space.ts';
 import { LOCKOUT_FILE, OWNER_FILE, SIGNER_DATABASE_FILE, writeOwnerAccess, writePairing } from './files.ts';
 import { policyOf, type SignerSettings } from './settings.ts';
 
@@ -38,8 +39,6 @@ export interface SignerRun {
   readonly signal: AbortSignal;
 }
 
-/** With less, the signer takes no new channels or HTLCs, so that the node cannot fill its disk. */
-const MIN_FREE_BYTES = 100e6;
 const RESTORE = 'restore the signer into a new folder, with `runnel signer init --restore-seed`';
 
 export async function runSigner({ folder, settings, mnemonic, logger, signal }: SignerRun): Promise<void> {
@@ -80,7 +79,7 @@ export async function runSigner({ folder, settings, mnemonic, logger, signal }: 
     if (repaired !== undefined)
       signer.alarms.raise('storage_repaired', 'database', { message: `the database was repaired: ${repaired}` });
     const chainAlarms = new ChainAlarms(signer.alarms, 'signer');
-    release.push(() => signer.stop());
+    release.push(() => signer.stop(), watchDisk(folder, { alarms: signer.alarms, logger }));
     const serve = async (): Promise<void> => {
       await connection.ready(signal, () => {});
       await signer.start();
@@ -126,12 +125,13 @@ function openStorage(path: string, nodeId: string, onFailure: (error: unknown) =
   throw new RunnelError('storage_damaged', `${path} ${fault}: put the right file back, or ${RESTORE}`);
 }
 
+/** Without space, the signer takes no new channels or HTLCs, so that the node cannot fill its disk. */
 function diskWatch(folder: string): () => boolean {
   let [hasSpace, checkedMs] = [true, -Infinity];
   return () => {
     if (performance.now() - checkedMs < 1_000) return hasSpace;
     const { bavail, bsize } = statfsSync(folder);
-    [hasSpace, checkedMs] = [bavail * bsize >= MIN_FREE_BYTES, performance.now()];
+    [hasSpace, checkedMs] = [bavail * bsize >= CRITICAL_BYTES, performance.now()];
     return hasSpace;
   };
 }

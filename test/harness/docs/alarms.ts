@@ -218,6 +218,12 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
       'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, a peer or your own watchtower has shown that the database is stale.',
     see: '[an old database](../operating/backup.md#an-old-database)',
   },
+  disk_low: {
+    topic: 'Backups',
+    meaning:
+      'The disk of the data folder has less than 1 GB free, or less than twice the size of its largest database. The alarm is mild until less than 100 MB is free.',
+    see: '[disk space](../operating/monitoring.md#disk-space)',
+  },
   backup_outdated: {
     topic: 'Backups',
     meaning: 'The node could not write the static channel backup, so the file lacks the latest changes of channels.',
