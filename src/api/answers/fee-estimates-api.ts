@@ -12,6 +12,7 @@ import { closingFeerate } from '../../lightning/fees/feerates.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { checkDepositAwaited } from './channels/open-advice.ts';
+import { buildWithdrawal, type WithdrawalTerms } from './build-withdrawal.ts';
 import { FUNDING_TARGET_BLOCKS } from './channels/open-api.ts';
 import { FUNDING_SCRIPT, largestChannel, mayBeInteractive } from './channels/open-plan.ts';
 import { channelSplicedBy, estimateReplacement } from './channels/replace-splice.ts';
@@ -32,7 +33,7 @@ type Estimate = Output<'estimatefee'>;
 const REFERENCE = 'estimate';
 
 /** The API's method that says what a transaction would cost. Nothing of what it tries is kept. */
-export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
+export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee' | 'estimatewithdrawal'> {
   const { wallet, sweeper, options } = node;
   const { chain } = options;
 
@@ -46,21 +47,12 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   };
 
   const withdrawal = async ({
-    address = '',
-    amountSat,
     feeratePerKw,
-    utxos,
-  }: Input<'estimatefee'>): Promise<Estimate> => {
+    ...terms
+  }: WithdrawalTerms & Pick<Input<'withdraw'>, 'feeratePerKw'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
     return rehearsed(() => {
-      const { feeSat, transaction, outputIndexes } = wallet.buildSend({
-        address,
-        amountSat: amountSat ?? 'all',
-        feeratePerKw: feerate,
-        reference: REFERENCE,
-        choice: choiceOf(utxos),
-      });
-      const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
+      const { feeSat, sentSat } = buildWithdrawal(node, terms, feerate, REFERENCE);
       return { feeSat, amountSat: sentSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     });
   };
@@ -169,6 +161,10 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   };
 
   return {
+    async estimatewithdrawal(input) {
+      await checkRelayed(chain, input.feeratePerKw);
+      return withdrawal(input);
+    },
     async estimatefee(input) {
       await checkRelayed(chain, input.feeratePerKw);
       switch (input.action) {

@@ -115,6 +115,7 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
   return {
     ...api,
     estimatefee: async (...args) => ({ ...(await api.estimatefee(...args)), ...signerMark(node) }),
+    estimatewithdrawal: async (...args) => ({ ...(await api.estimatewithdrawal(...args)), ...signerMark(node) }),
     withdraw: spending(api.withdraw),
     bumpfee: spending(api.bumpfee),
     open: opening(api.open),

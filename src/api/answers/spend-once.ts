@@ -68,9 +68,17 @@ export const withSpendingKeys = <Methods extends Pick<NodeApi, 'withdraw' | 'ope
 const termsOf = (input: object): string =>
   JSON.stringify(
     Object.entries(input)
-      .flatMap(([field, value]) => (value === undefined ? [] : `${field}=${value}`))
+      .flatMap(([field, value]) => (value === undefined ? [] : `${field}=${textOf(value)}`))
       .sort(),
   );
+
+/** Stored keys rely on the text of plain values and of their lists. An object, such as a recipient, has no text of its own. */
+const textOf = (value: unknown): string =>
+  Array.isArray(value)
+    ? value.map(textOf).join()
+    : typeof value === 'object' && value !== null
+      ? termsOf(value)
+      : String(value);
 
 function answerOf({ answer, failure }: KeyedCall): unknown {
   if (answer !== null) return JSON.parse(answer);

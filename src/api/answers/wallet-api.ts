@@ -6,6 +6,7 @@ import { formatSat } from '../../common/amounts.ts';
 import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
+import { buildWithdrawal } from './build-withdrawal.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { channelSplicedBy, replaceSplice } from './channels/replace-splice.ts';
 import { broadcastBooked } from './closing/broadcast-booked.ts';
@@ -13,7 +14,6 @@ import { raiseFee } from './closing/raise-fee.ts';
 import { depositMark } from './deposit-notes.ts';
 import { onchainBalance } from './overview-api.ts';
 import { findWaitingTransaction } from './refs/find-transaction.ts';
-import { choiceOf } from './refs/find-utxos.ts';
 import { riskView } from './risk-view.ts';
 import { ADDRESS_WARNING, signerMark } from './signer-advice.ts';
 import { explainFunds } from './unspendable.ts';
@@ -93,18 +93,11 @@ export function walletApi(
       node.wallet.unfreeze(utxos.map(parseOutpoint));
       return { frozenSat: node.wallet.frozenSat() };
     },
-    withdraw: async ({ address, amountSat, feeratePerKw, label, maxTotalSat, utxos }) => {
+    withdraw: async ({ feeratePerKw, label, maxTotalSat, ...terms }) => {
       const feerate = await feerateOf(feeratePerKw);
       const reference = `withdraw-${clock.now()}-${withdrawals++}`;
-      const built = node.wallet.buildSend({
-        address,
-        amountSat: amountSat ?? 'all',
-        feeratePerKw: feerate,
-        reference,
-        choice: choiceOf(utxos),
-      });
-      const { transaction, txid, outputIndexes, feeSat } = built;
-      const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
+      const built = buildWithdrawal(node, terms, feerate, reference);
+      const { transaction, txid, sentSat, feeSat } = built;
       if (maxTotalSat !== undefined && sentSat + feeSat > maxTotalSat) {
         node.wallet.release(reference);
         const message =
@@ -112,8 +105,16 @@ export function walletApi(
           `${formatSat(maxTotalSat)} allowed`;
         throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was sent; estimate the fee again' });
       }
-      const more = await send(built, amountSat === undefined, label);
-      return { txid, amountSat: sentSat, feeSat, rawTransaction: transaction.toHex(), ...more };
+      const { amountSat, recipients } = terms;
+      const more = await send(built, (amountSat ?? recipients) === undefined, label);
+      return {
+        txid,
+        ...(recipients && { numRecipients: recipients.length }),
+        amountSat: sentSat,
+        feeSat,
+        rawTransaction: transaction.toHex(),
+        ...more,
+      };
     },
     consolidate: async ({ belowSat, feeratePerKw, label }) => {
       const feerate = await feerateOf(feeratePerKw);

@@ -1,9 +1,10 @@
 /** Says what a transaction would cost, before it is made. */
 import { z } from 'zod';
 import { reserveWarning, bitcoinAddress, channelRef, feeratePerKw, integer, sat, txidRef } from '../fields.ts';
-import { method } from '../method.ts';
+import { method, methodForPrograms } from '../method.ts';
 import { ADDRESS } from './examples.ts';
 import { MAX_CHANNELS_AT_ONCE } from './openings.ts';
+import { recipients, RECIPIENTS_BODY_BYTES } from './recipients.ts';
 import { addUtxos, chosenUtxos, utxoFlag } from './utxo-choice.ts';
 import { hasSigner } from './wallet.ts';
 
@@ -20,6 +21,30 @@ const NEEDED = {
 const WITH_AMOUNT: ReadonlySet<string> = new Set(['withdraw', 'open', 'spliceIn', 'spliceOut']);
 
 const WITH_UTXOS: ReadonlySet<string> = new Set(['withdraw', 'open', 'spliceIn']);
+
+const estimate = z.object({
+  feeSat: sat.meta({ description: 'Fee that this node would pay' }),
+  amountSat: sat.meta({
+    description:
+      'Amount that the transaction moves: the amount sent or spliced, the capacity of the new channels, or the ' +
+      'funds returned to the wallet',
+  }),
+  feeratePerKw: z.int().optional().meta({
+    description:
+      'Feerate in sat/kw that the node chose for a withdrawal, open or splice; absent if the request set a feerate',
+  }),
+  leaseWarning: z.string().optional().meta({
+    description: 'Present if the close or splice would break the lease of a channel that this node has sold',
+  }),
+  doubtWarning: z.string().optional().meta({
+    description:
+      'Present for a force close if the peer has not confirmed the state of the channel since an unclean shutdown',
+  }),
+  reserveWarning: reserveWarning.meta({
+    description: 'Present if the action would leave too few UTXOs to claim the HTLCs in flight on chain',
+  }),
+  hasSigner,
+});
 
 export const feeEstimatesMethods = {
   estimatefee: method({
@@ -66,29 +91,7 @@ export const feeEstimatesMethods = {
         if (WITH_AMOUNT.has(input.action) && (input.amountSat === undefined) !== (input.all === true))
           addIssue({ code: 'custom', path: ['amountSat'], message: 'expected either an amount or all, and not both' });
       }),
-    output: z.object({
-      feeSat: sat.meta({ description: 'Fee that this node would pay' }),
-      amountSat: sat.meta({
-        description:
-          'Amount that the transaction moves: the amount sent or spliced, the capacity of the new channels, or the ' +
-          'funds returned to the wallet',
-      }),
-      feeratePerKw: z.int().optional().meta({
-        description:
-          'Feerate in sat/kw that the node chose for a withdrawal, open or splice; absent if the request set a feerate',
-      }),
-      leaseWarning: z.string().optional().meta({
-        description: 'Present if the close or splice would break the lease of a channel that this node has sold',
-      }),
-      doubtWarning: z.string().optional().meta({
-        description:
-          'Present for a force close if the peer has not confirmed the state of the channel since an unclean shutdown',
-      }),
-      reserveWarning: reserveWarning.meta({
-        description: 'Present if the action would leave too few UTXOs to claim the HTLCs in flight on chain',
-      }),
-      hasSigner,
-    }),
+    output: estimate,
     cli: {
       args: ['action'],
       flags: { ...utxoFlag, feeratePerKw: '--feerate <feerate>' },
@@ -96,6 +99,30 @@ export const feeEstimatesMethods = {
     },
     example: {
       input: { action: 'withdraw', address: ADDRESS, amountSat: '50000', feeratePerKw: 2500 },
+      output: { feeSat: '1405', amountSat: '50000' },
+    },
+  }),
+  estimatewithdrawal: methodForPrograms({
+    summary: 'Estimate the fee of a withdrawal to several addresses',
+    description: 'This is `estimatefee` for a list of recipients, which would not fit in a URL.',
+    http: {
+      method: 'POST',
+      path: '/v1/wallet/withdraw/estimate',
+      bodyLimitBytes: RECIPIENTS_BODY_BYTES,
+      onlyReads: true,
+      needsChain: true,
+    },
+    needs: ['read'],
+    input: z.strictObject({
+      recipients,
+      utxos: chosenUtxos,
+      feeratePerKw: feeratePerKw
+        .optional()
+        .meta({ description: 'Feerate in sat/kw (default: the estimate for a 6-block target)' }),
+    }),
+    output: estimate.omit({ leaseWarning: true, doubtWarning: true }),
+    example: {
+      input: { recipients: [{ address: ADDRESS, amountSat: '50000' }], feeratePerKw: 2500 },
       output: { feeSat: '1405', amountSat: '50000' },
     },
   }),

@@ -23,6 +23,7 @@ import { ADDRESS, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID } from './examples
 import { keyFlag, spendingKey } from './idempotency.ts';
 import { label } from './labels.ts';
 import { history, pageEnd, skippedRows } from './lists.ts';
+import { recipients, RECIPIENTS_BODY_BYTES } from './recipients.ts';
 import { risk } from './risk.ts';
 import { depositNote, unspendable } from './unspendable.ts';
 import { addUtxos, chosenUtxos, freezeMethods, utxoFlag } from './utxo-choice.ts';
@@ -277,19 +278,28 @@ export const walletMethods = {
     },
   }),
   withdraw: method({
-    summary: 'Send bitcoin from the on-chain wallet to an address',
+    summary: 'Send bitcoin from the on-chain wallet to one or more addresses',
     description:
       'Give an amount, or --all for the whole confirmed balance less the fee. The wallet keeps a fee reserve for ' +
       'closing channels: channel.fee_reserve_sat, or more while HTLCs are in flight. With ' +
       '--all, the reserve returns to the wallet as change, and is available again once it confirms. On the command ' +
-      'line, the amount may be `all`, or come from a `bitcoin:` link.',
-    http: { method: 'POST', path: '/v1/wallet/withdraw', onlyReads: false, needsChain: true },
+      'line, the amount may be `all`, or come from a `bitcoin:` link.\n\n' +
+      'One transaction can pay up to 1,000 recipients, each address once. In the API, give `recipients` in place of ' +
+      '`address` and the amount. On the command line, add more addresses and amounts, or name a list with --file.',
+    http: {
+      method: 'POST',
+      path: '/v1/wallet/withdraw',
+      bodyLimitBytes: RECIPIENTS_BODY_BYTES,
+      onlyReads: false,
+      needsChain: true,
+    },
     spends: { done: 'the transaction was sent', shownBy: '`runnel transactions`' },
     needs: 'all',
     input: z
       .strictObject({
-        address: bitcoinAddress.meta({ description: 'Bitcoin address to pay' }),
+        address: bitcoinAddress.optional().meta({ description: 'Bitcoin address to pay' }),
         amountSat: sat.optional().meta({ description: 'Amount to send' }),
+        recipients: recipients.optional(),
         all: z.boolean().optional().meta({
           description: 'Send the whole confirmed balance or all chosen UTXOs, less the fee and the fee reserve',
         }),
@@ -298,16 +308,34 @@ export const walletMethods = {
           .optional()
           .meta({ description: 'Feerate in sat/kw (default: the estimate for a 6-block target)' }),
         label: label.optional().meta({ description: 'Private label for the transaction' }),
-        maxTotalSat: sat.optional().meta({ description: 'Fail if the amount plus the fee would exceed this limit' }),
+        maxTotalSat: sat
+          .optional()
+          .meta({ description: 'Fail if the total amount plus the fee would exceed this limit' }),
         idempotencyKey: spendingKey,
       })
-      .refine((input) => (input.amountSat === undefined) === (input.all === true), {
-        error: 'expected either an amount or all, and not both',
-        path: ['amountSat'],
+      .superRefine((input, { addIssue }) => {
+        const refuse = (field: string, message: string): void => addIssue({ code: 'custom', path: [field], message });
+        if (input.recipients !== undefined) {
+          if ((input.address ?? input.amountSat) !== undefined || input.all === true)
+            refuse(
+              'recipients',
+              'expected no address, amount or all beside recipients, which each have their own amount',
+            );
+        } else if (input.address === undefined) refuse('address', 'expected an address, or recipients');
+        else if ((input.amountSat === undefined) !== (input.all === true))
+          refuse('amountSat', 'expected either an amount or all, and not both');
       }),
-    output: z.object({ txid, amountSat: sat, feeSat: sat, rawTransaction: hex, warning, reserveWarning }),
+    output: z.object({
+      txid,
+      numRecipients: count.optional().meta({ description: 'Present if the request had `recipients`' }),
+      amountSat: sat.meta({ description: 'Amount sent, to all recipients together' }),
+      feeSat: sat,
+      rawTransaction: hex,
+      warning,
+      reserveWarning,
+    }),
     cli: {
-      args: ['address', 'amountSat'],
+      args: ['address', 'amountSat', 'recipients'],
       flags: { ...keyFlag, ...utxoFlag, feeratePerKw: '--feerate <feerate>' },
       example: `runnel withdraw ${ADDRESS} 50000`,
     },

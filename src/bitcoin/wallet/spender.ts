@@ -1,5 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { equals } from 'uint8arrays/equals';
+import { hexOf } from '../../../protocols/hex.ts';
 import { maxOf, sumOf as total, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { feerateProblem } from '../../common/feerates.ts';
@@ -350,12 +350,9 @@ export function checkFeerate(feeratePerKw: number): void {
 
 /** Returns the index of each payment's output in `transaction`. Identical payments get distinct indexes. */
 function placesOf(payments: readonly Payment[], transaction: Transaction): number[] {
-  const taken = new Set<number>();
-  return payments.map(({ script, amountSat }) => {
-    const place = transaction.outs.findIndex(
-      (output, index) => !taken.has(index) && output.value === amountSat && equals(output.script, script),
-    );
-    taken.add(place);
-    return place;
-  });
+  const keyOf = (script: Uint8Array, amountSat: Sat): string => `${hexOf(script)} ${amountSat}`;
+  const places = Map.groupBy([...transaction.outs.entries()].reverse(), ([, { script, value }]) =>
+    keyOf(script, value),
+  );
+  return payments.map(({ script, amountSat }) => places.get(keyOf(script, amountSat))?.pop()?.[0] ?? -1);
 }

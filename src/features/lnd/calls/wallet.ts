@@ -4,12 +4,14 @@ import * as pb from 'lightning/generated/lightning_pb.js';
 import { WalletKit } from 'lightning/generated/walletkit_pb.js';
 import { isP2tr } from '../../../../protocols/crypto/taproot.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
-import type { DisplayTxid } from '../../../../protocols/units.ts';
+import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import { onchainBalance } from '../../../api/answers/overview-api.ts';
 import { readBlockTimes } from '../../../api/answers/transactions-api.ts';
+import { MAX_RECIPIENTS } from '../../../api/contract/recipients.ts';
 import { NeedsFullNodeError } from '../../../bitcoin/chain/errors.ts';
 import type { AddressType } from '../../../bitcoin/wallet/address-book.ts';
 import { addressOfScript, addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
+import type { Payment } from '../../../bitcoin/wallet/coin-selection.ts';
 import type { Movement } from '../../../bitcoin/wallet/history.ts';
 import { STEPS_PER_SLICE } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
@@ -113,6 +115,13 @@ const historyOf = ({ wallet }: Node, txids?: readonly DisplayTxid[]): Movement[]
 
 const scriptOf = ({ options }: Node, address: string): Uint8Array =>
   addressToScript(address, bitcoinNetwork(options.chainName));
+
+function outputsOf(node: Node, amounts: Readonly<Record<string, Sat>>): (Payment & { readonly address: string })[] {
+  const payees = Object.entries(amounts);
+  if (payees.length === 0) throw failure('no outputs');
+  if (payees.length > MAX_RECIPIENTS) throw unsupported('AddrToAmount', `expected at most ${MAX_RECIPIENTS} addresses`);
+  return payees.map(([address, amountSat]) => ({ address, script: scriptOf(node, address), amountSat }));
+}
 
 function utxosOf(node: Node, account: string, minConfs: number, maxConfs: number): Init<typeof pb.UtxoSchema>[] {
   checkAccount(account);
@@ -220,6 +229,18 @@ export const walletCalls: readonly Served[] = [
       return { txid };
     },
   }),
+  unary(pb.Lightning.method.sendMany, 'POST /v1/transactions/many', 'onchain:write', {
+    fields: ['AddrToAmount', 'label', 'minConfs', 'spendUnconfirmed', ...FEE_FIELDS],
+    async run(request, { node, ask }) {
+      const { label, spendUnconfirmed } = request;
+      checkUtxoTerms(request);
+      const outputs = outputsOf(node, request.AddrToAmount);
+      const feeratePerKw = await feerateOf(node, request);
+      await dryRun(node, { outputs, feeratePerKw, utxos: undefined, spendUnconfirmed });
+      const recipients = outputs.map(({ address, amountSat }) => ({ address, amountSat: String(amountSat) }));
+      return { txid: (await ask('withdraw', { recipients, feeratePerKw, label: label || undefined })).txid };
+    },
+  }),
   unary(pb.Lightning.method.listUnspent, 'GET /v1/utxos', 'onchain:read', {
     fields: ['minConfs', 'maxConfs', 'account'],
     run: async ({ account, minConfs, maxConfs }, { node }) => ({ utxos: utxosOf(node, account, minConfs, maxConfs) }),
@@ -236,10 +257,8 @@ export const walletCalls: readonly Served[] = [
     fields: ['AddrToAmount', 'targetConf', 'minConfs', 'spendUnconfirmed', 'inputs'],
     async run(request, { node }) {
       checkUtxoTerms(request);
-      const payees = Object.entries(request.AddrToAmount);
-      if (payees.length === 0) throw failure('no outputs');
       const { feeSat, inputs, feeratePerKw } = await dryRun(node, {
-        outputs: payees.map(([address, amountSat]) => ({ script: scriptOf(node, address), amountSat })),
+        outputs: outputsOf(node, request.AddrToAmount),
         feeratePerKw: request.targetConf === 0 ? undefined : await estimateFor(node, request.targetConf),
         utxos: chosenOf(request.inputs, 'inputs'),
         spendUnconfirmed: request.spendUnconfirmed,

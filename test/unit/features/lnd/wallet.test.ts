@@ -79,6 +79,17 @@ test('unconfirmed change is spent only if the request allows it', async () => {
   await mesh.mine(1);
 });
 
+test('SendMany pays each address in one transaction', async () => {
+  const AddrToAmount = { [addr]: 20_000n, [(await mesh.bob.newaddress()).address]: 30_000n };
+  await expect(alice.call(method.sendMany, {})).rejects.toThrow('no outputs');
+  const { txid } = await alice.call(method.sendMany, { AddrToAmount, label: 'payroll', satPerVbyte: 2n });
+  await expect(alice.call(method.sendMany, { AddrToAmount })).rejects.toThrow('insufficient funds available');
+  const sent = (await alice.call(method.getTransactions)).transactions.find(({ txHash }) => txHash === txid);
+  const paid = sent?.outputDetails.flatMap((output) => (output.isOurAddress ? [] : [[output.address, output.amount]]));
+  expect([sent?.label, Object.fromEntries(paid ?? [])]).toEqual(['payroll', AddrToAmount]);
+  await mesh.mine(1);
+});
+
 test('a frozen UTXO counts as locked, and is not listed', async () => {
   const [{ outpoint = '', amountSat = 0n } = {}] = (await mesh.alice.utxos()).utxos;
   await mesh.alice.freezeutxo({ utxos: [outpoint] });
