@@ -1,8 +1,8 @@
 /** Lets `open --wait` wait for a deposit. */
 import { ApiError } from '../api/errors.ts';
 import { harmless } from '../common/text.ts';
-import type { Input } from '../sdk/client/client.ts';
 import type { Call } from './command.ts';
+import { estimateOf, type FeeQuestion } from './estimate.ts';
 
 /**
  * Resolves once no unconfirmed deposit stands between the wallet and this transaction. If the funds are still lacking
@@ -10,10 +10,10 @@ import type { Call } from './command.ts';
  */
 export async function awaitDeposit(
   { client, progress, note }: Call<unknown>,
-  question: Input<'estimatefee'>,
+  question: FeeQuestion,
 ): Promise<void> {
   const awaitedFor = (): Promise<string | undefined> =>
-    client.estimatefee(question).then(
+    estimateOf(client, question).then(
       () => undefined,
       (error: unknown) => {
         if (!(error instanceof ApiError)) throw error;

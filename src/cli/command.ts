@@ -1,6 +1,7 @@
 /** Describes what the core and each feature give to the command line. `topics.ts` joins them. */
 import type { Input, Output, VerbName } from '../features/all/contract.ts';
 import type { Client } from '../sdk/client/client.ts';
+import type { FeeQuestion } from './estimate.ts';
 import type { Progress } from './follow.ts';
 import type { LinkUse } from './links.ts';
 import type { LocalVerb } from './local/local-verbs.ts';
@@ -69,7 +70,7 @@ export interface MethodCommand<In = unknown, Out = unknown> {
   /** The QR code is shown without `--qr`. */
   readonly showsQr?: true;
   /** Describes the command's transaction, so that the user is asked about a fee out of proportion. */
-  fee?(input: In): Input<'estimatefee'>;
+  fee?(input: In, options: Given): FeeQuestion | undefined;
   /** Gets the answer, if that takes more than one call of the method. */
   answer?(call: Call<In>): Promise<Out>;
   /** Runs once the answer is printed. Throws `NotDoneError` if the answer means that the command has failed. */

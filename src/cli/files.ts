@@ -2,7 +2,7 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { writeFileDurably } from '../adapters/files/files.ts';
 import { userPath } from '../adapters/files/paths.ts';
-import { readTextFile } from '../adapters/files/read-file.ts';
+import { readTextFile, STANDARD_INPUT } from '../adapters/files/read-file.ts';
 import { InputError } from '../common/input/errors.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 
@@ -10,9 +10,15 @@ import { exitStatus, NotDoneError } from './exit.ts';
 const MAX_FILE_BYTES = 32 * 1024 * 1024;
 
 /** Returns the text of a file. Throws `NotDoneError` if the file cannot be read, is no text, or is too large to send. */
-export function readNamedFile(path: string): string {
+export const readNamedFile = (path: string, maxBytes: number = MAX_FILE_BYTES): string =>
+  read(userPath(path), maxBytes);
+
+/** Like `readNamedFile`. It waits for the end of the input. */
+export const readStandardInput = (maxBytes: number): string => read(STANDARD_INPUT, maxBytes);
+
+function read(source: string | typeof STANDARD_INPUT, maxBytes: number): string {
   try {
-    return readTextFile(userPath(path), MAX_FILE_BYTES);
+    return readTextFile(source, maxBytes);
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
     throw new NotDoneError(exitStatus.failed, error.code, error.message);

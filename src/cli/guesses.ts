@@ -49,7 +49,7 @@ const SENDING = [
 
 /** Any other guess gets advice, since it could move money or change the node. */
 const ADVICE: readonly (readonly [guess: RegExp, advice: readonly string[]])[] = [
-  [/^(send|transfer|spend|sendpayment|sendcoins|payinvoice|invoice pay)$/, SENDING],
+  [/^(send|transfer|spend|sendpayment|sendcoins|sendmany|payinvoice|invoice pay)$/, SENDING],
   [/^(openchannel|fundchannel|channels? (open|create|new))$/, ['`runnel open <node> <sat>` opens a channel']],
   [/^(closechannel|channels? close)$/, ['`runnel close <channel>` closes a channel']],
   [/^(addinvoice|request|invoices? (add|create|new))$/, ['`runnel invoice <sat>` makes an invoice']],

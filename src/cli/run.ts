@@ -6,11 +6,12 @@ import { formatSat } from '../common/amounts.ts';
 import { depositAddress } from '../common/deposit-address.ts';
 import { harmless, json } from '../common/text.ts';
 import { contract } from '../features/all/contract.ts';
-import { createClient, type Client, type ClientOptions, type Input } from '../sdk/client/client.ts';
+import { createClient, type Client, type ClientOptions } from '../sdk/client/client.ts';
 import { lookUpAliases } from './aliases.ts';
 import { isYes } from './ask.ts';
 import { awaitDeposit } from './await-deposit.ts';
 import type { Call, MethodCommand } from './command.ts';
+import { estimateOf, type FeeQuestion } from './estimate.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress } from './follow.ts';
@@ -66,7 +67,7 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
   };
 
   const chosen = Object.entries(command.options ?? {}).find(([key, { run }]) => run && key in asked.options);
-  const transaction = command.fee?.(asked.input);
+  const transaction = command.fee?.(asked.input, asked.options);
   if (transaction !== undefined && chosen?.[1].awaitsDeposit) await awaitDeposit(call, transaction);
   const feeWarning =
     transaction === undefined || asked.isConfirmed
@@ -112,12 +113,8 @@ const TENTH = 10n;
  * without the fee reserve or with an unverified state. Throws `NotDoneError` if the answer is not yes. If nobody can
  * answer, it returns a warning, which is to be printed once the fee is paid.
  */
-async function checkFee(
-  question: Input<'estimatefee'>,
-  client: Client,
-  ask: Surroundings['ask'],
-): Promise<string | undefined> {
-  const estimate = await client.estimatefee(question).catch((error: unknown) => {
+async function checkFee(question: FeeQuestion, client: Client, ask: Surroundings['ask']): Promise<string | undefined> {
+  const estimate = await estimateOf(client, question).catch((error: unknown) => {
     // The call itself then says what is wrong.
     if (error instanceof ApiError) return undefined;
     throw error;

@@ -11,11 +11,11 @@ import { lifecycleText } from '../../common/state-text.ts';
 import { harmless, list, table } from '../../common/text.ts';
 import type { Input, Output } from '../../sdk/client/client.ts';
 import { channelsWithIds } from '../aliases.ts';
-import { withChannels } from '../channel-list/channel-list.ts';
 import type { Call, CommandOf, MethodCommand } from '../command.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followChannel, followSplice } from '../follow.ts';
 import { CLOSES } from '../links.ts';
+import { withChannels } from '../lists/channel-list.ts';
 import { briefChannel, renderChannel, renderClose } from '../render/channels.ts';
 import { fullNodeName } from '../render/names.ts';
 import { contributionFacts, renderBegunSplice } from '../render/splices.ts';
@@ -23,7 +23,7 @@ import { isAll, readSplice } from '../splice-words.ts';
 import { satFromText } from '../verbs.ts';
 
 /** Lets the argument `amountSat` be the word `all`. */
-export const amountOrAll: Pick<MethodCommand, 'read' | 'arrange'> = {
+const amountOrAll: Pick<MethodCommand, 'read' | 'arrange'> = {
   read: { amountSat: (text, usual) => (isAll(text) ? text : usual(text)) },
   arrange: (given) => (isAll(given.amountSat) ? { ...given, amountSat: undefined, all: true } : given),
 };

@@ -78,9 +78,8 @@ import {
   renderMerge,
   renderTransactions,
   renderUtxos,
-  renderWithdrawal,
 } from '../render/wallet.ts';
-import { amountOrAll, channel, close, open, openmany, splice, suggest } from './channels.ts';
+import { channel, close, open, openmany, splice, suggest } from './channels.ts';
 import {
   invoices,
   keysend,
@@ -96,6 +95,7 @@ import {
 } from './payments.ts';
 import { setpolicy } from './setpolicy.ts';
 import { addtower, checkTowers } from './towers.ts';
+import { withdraw } from './withdraw.ts';
 
 export const coreCommands = [
   commands({
@@ -146,19 +146,7 @@ export const coreCommands = [
       unfreezeutxo: { text: renderFrozen('Unfrozen') },
       confirmloss: { text: renderConfirmedLoss },
       transactions: { text: renderTransactions, options: { csv } },
-      withdraw: {
-        text: renderWithdrawal,
-        link: PAYS_ADDRESS,
-        ...amountOrAll,
-        fee: ({ address, amountSat, all, feeratePerKw, utxos }) => ({
-          action: 'withdraw',
-          utxos,
-          address,
-          amountSat,
-          all,
-          feeratePerKw,
-        }),
-      },
+      withdraw,
       consolidate: {
         text: renderMerge,
         fee: ({ belowSat, feeratePerKw }) => ({ action: 'consolidate', belowSat, feeratePerKw }),

@@ -120,8 +120,8 @@ export function renderTransactions({ transactions, total, ...marks }: Output<'tr
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 
-export function renderWithdrawal({ txid, amountSat, feeSat, warning }: Output<'withdraw'>): string {
-  return list({ txid, amount: formatSat(amountSat), fee: formatSat(feeSat), warning });
+export function renderWithdrawal({ txid, numRecipients, amountSat, feeSat, warning }: Output<'withdraw'>): string {
+  return list({ txid, recipients: numRecipients, amount: formatSat(amountSat), fee: formatSat(feeSat), warning });
 }
 
 export function renderMerge({ txid, numMerged, numLeft, amountSat, feeSat, warning }: Output<'consolidate'>): string {

@@ -1,9 +1,9 @@
 /** The commands for openings by PSBT and for cold storage. */
 import { userPath } from '../../adapters/files/paths.ts';
 import { readFileBytes } from '../../adapters/files/read-file.ts';
-import { withChannels } from '../../cli/channel-list/channel-list.ts';
 import { commands, type Call } from '../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../cli/exit.ts';
+import { withChannels } from '../../cli/lists/channel-list.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { InputError } from '../../common/input/errors.ts';

@@ -39,6 +39,7 @@ it.each([
   ['100000,bob', 'bob', 100_000n],
   ['Channels 2027\nExported,2027-01-01\n\n,node,amount\n,bob,100000', 'bob', 100_000n],
   ['amount (BTC);node\n0.001;bob', 'bob', 100_000n],
+  ['bob 0,01 btc', 'bob', 1_000_000n],
   ['bob,0.001,BTC', 'bob', 100_000n],
   ['node,amount,unit\nbob,100000000,msat', 'bob', 100_000n],
   ['bob,1E+06', 'bob', 1_000_000n],
@@ -53,7 +54,7 @@ it.each([
 });
 
 it.each([
-  ['bob 0,01 btc', 'decimals follow a point, not a comma'],
+  ['bob 1,500 btc', 'Expected digits without a comma'],
   ['bob 100,000', 'line 1: Expected digits without a comma'],
   ['bob,100,000', 'line 1: Expected digits without a comma'],
   ['node;amount\nbob;100.000', 'line 2: Expected a whole number of sat without a point'],

@@ -1,4 +1,4 @@
-/** Splits the lines of a channel list into cells. */
+/** Splits the lines of a list into cells. */
 
 /** A comment follows an amount. A `#` before it belongs to the alias. */
 const COMMENT = /(?<=[\s=,;]"?[0-9][^#]{0,64})\s#.*$/;
@@ -6,6 +6,10 @@ const COMMENT = /(?<=[\s=,;]"?[0-9][^#]{0,64})\s#.*$/;
 const COMMA_IN_AMOUNT = /^([^=,;"\t]+?)\s+([0-9]+(?:,[0-9]{1,3})+(?:\.[0-9]+)?\s*[a-z]*|[0-9]+,[0-9]+\s*btc)$/i;
 /** RFC 4180: a cell in quotes may hold separators, and has its own quotes twice. */
 const QUOTED = /"(?:[^"]|"")*"/g;
+/** The `=` of a link's parameter separates no cells. */
+const PARAMETER = /(?<=[?&][a-z-]{1,32})=/gi;
+/** A cell in quotes that holds line ends, which must begin and end at a separator. */
+const LONG_CELL = /(?<=^|[,;\t])"(?:[^"]|""){0,4096}"(?=[,;\t]|$)/gm;
 const SEPARATORS = [';', '=', ',', '\t'];
 
 export interface Row {
@@ -18,6 +22,20 @@ export interface Row {
   readonly separator: string | undefined;
   /** The cells that were in quotes. */
   readonly quoted: readonly string[];
+  /** The last cell was joined from several, as the groups of one number. */
+  readonly isJoined?: true;
+}
+
+/** Splits a text into rows, each with the number of its first line. */
+export function recordsOf(text: string): { readonly text: string; readonly line: number }[] {
+  // No text has a NUL, so it can stand for the line ends within a cell.
+  const marked = text.replaceAll(/\r\n?/g, '\n').replaceAll(LONG_CELL, (cell) => cell.replaceAll('\n', '\0'));
+  let next = 1;
+  return marked.split('\n').flatMap((record) => {
+    const [line, lines] = [next, record.split('\0')];
+    next += lines.length;
+    return record.trim() === '' ? [] : { text: lines.join(' '), line };
+  });
 }
 
 /** `usual` is the separator of the heading. It counts first, since a note may contain another one. */
@@ -28,7 +46,7 @@ export function rowOf(line: string, where: string, usual?: string): Row {
   if (row.text.startsWith('#') || /^(?:sep=.?|```[a-z]*)$/i.test(text)) return { ...row, cells: [] };
   const [, name, amount] = COMMA_IN_AMOUNT.exec(row.text) ?? [];
   if (name !== undefined && amount !== undefined) return { ...row, cells: [name, amount] };
-  const bare = text.replaceAll(QUOTED, (quoted) => '"'.repeat(quoted.length));
+  const bare = text.replaceAll(QUOTED, (quoted) => '"'.repeat(quoted.length)).replaceAll(PARAMETER, '_');
   const separator = [usual, ...SEPARATORS].find(
     (each) => each !== undefined && (each === usual ? bare : bare.trim()).includes(each),
   );
@@ -41,7 +59,8 @@ export function rowOf(line: string, where: string, usual?: string): Row {
   const [first = '', ...rest] = cells.filter((cell) => cell !== '');
   const isGrouped =
     separator === ',' && rest.length > 1 && /^[0-9]{1,3}(?:,[0-9]{3})+(?:\.[0-9]+)?\s*[a-z]*$/i.test(rest.join());
-  if (isGrouped) return { ...row, separator, cells: [...cells.slice(0, cells.indexOf(first) + 1), rest.join()] };
+  if (isGrouped)
+    return { ...row, separator, isJoined: true, cells: [...cells.slice(0, cells.indexOf(first) + 1), rest.join()] };
   return { ...row, separator, cells, quoted: written.filter(isQuoted).map(unquoted) };
 }
 

@@ -1,13 +1,14 @@
 /** Reads amounts as spreadsheets write them, and finds the words that could change an amount. */
 import { InvalidArgumentError } from 'commander';
+import { looksLikeThousands } from '../../common/amounts.ts';
 import { decimalsOf } from '../../common/currencies.ts';
+import type { ListKind } from './list-kind.ts';
 
 const UNIT = '(?:m?sat(?:oshi)?s?|[mµu]?btc)';
 const NUMBER = new RegExp(`^[0-9][0-9\\s.,'’_]*(?:e[+-]?[0-9]+)?\\s*[km]?\\s*${UNIT}?$`, 'i');
 const UNIT_WORD = new RegExp(`^${UNIT}$`);
 const SCALE =
   /^(?:k|m|mio|thousands?|millions?|[km]illi\w*|[km]sats?|bits?|[mµu]btc|usd|eur|gbp|dollars?|euros?|\p{Sc})$/u;
-const TERMS = /^(?:push\w*|remote|inbound|fees?|feerate|private|public|unannounced)$/;
 /** These English words are also codes of currencies. */
 const PLAIN_WORD = /^(?:all|top|try|cup|pen|bob|mad)$/;
 
@@ -34,25 +35,52 @@ export const onlyUnit = (cell: string): string | undefined => unitOfWord(cell.to
 /** Returns a word that scales amounts or names another currency, such as `thousands`, `msat` or `EUR`. */
 export const scaleIn = (text: string): string | undefined => wordsOf(text).find((word) => SCALE.test(word));
 
-/** Returns a word that sets another term of the channel, such as `push` or `private`. */
-export const termIn = (text: string): string | undefined => wordsOf(text).find((word) => TERMS.test(word));
+/** Returns a word that sets another term, such as a channel's `push` or `private`. */
+export const termIn = ({ terms }: ListKind, text: string): string | undefined =>
+  terms && wordsOf(text).find((word) => terms.test(word));
+
+const isCurrency = (word: string): boolean =>
+  !PLAIN_WORD.test(word.toLowerCase()) && decimalsOf(word.toUpperCase()) !== undefined;
+
+/** Returns the code of a currency, if it is written in capitals. */
+export const currencyIn = (text: string): string | undefined =>
+  text
+    .match(/\b[A-Z]{3}\b/g)
+    ?.find(isCurrency)
+    ?.toLowerCase();
 
 /** Returns a word or a number in the heading of the amounts that makes them anything but sat, msat or BTC. */
-export function obstacleIn(heading: string): string | undefined {
+export function obstacleIn(kind: ListKind, heading: string): string | undefined {
   const words = wordsOf(heading).filter((word) => unitOfWord(word) === undefined);
   const isObstacle = (word: string): boolean =>
-    SCALE.test(word) || TERMS.test(word) || (!PLAIN_WORD.test(word) && decimalsOf(word.toUpperCase()) !== undefined);
+    SCALE.test(word) || termIn(kind, word) !== undefined || isCurrency(word);
   return words.find(isObstacle) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
 }
 
-/**
- * Returns a cell as a command takes an amount. `unit` is that of a bare number. `hasThousands` says that a comma in the
- * cell cannot be a decimal mark. Throws `InvalidArgumentError`.
- */
-export function amountText(cell: string, unit: string, hasThousands: boolean): string {
+interface Form {
+  /** The unit of a bare number. */
+  readonly unit: string;
+  /** A comma in the cell cannot be a decimal mark. */
+  readonly hasThousands: boolean;
+  /** The cell is from a file with semicolons. */
+  readonly hasDecimalComma: boolean;
+  /** See `ListKind`. */
+  readonly isRound: boolean;
+}
+
+/** Returns a cell as a command takes an amount. Throws `InvalidArgumentError`. */
+export function amountText(cell: string, { unit, hasThousands, hasDecimalComma, isRound }: Form): string {
   const [, number = '', own = ''] = /^(.*?)\s*([a-zµ]*)$/is.exec(cell.slice(0, 100)) ?? [];
   const suffix = /[a-z]{2}$/i.test(own) ? own : own + unit;
-  let digits = withoutExponent(number);
+  let digits = withoutExponent(number, isRound, /btc$/i.test(suffix) ? 8 : 0);
+  // Where semicolons separate the cells, a spreadsheet writes decimals with a comma, and thousands with a point.
+  if (hasDecimalComma && /^btc$/i.test(suffix) && looksLikeThousands(number))
+    throw new InvalidArgumentError(
+      `Expected ${number}0 or ${number.replace('.', '')}, since some people write thousands with a point.`,
+    );
+  // `1,500` stays, since it may be fifteen hundred.
+  if (/^btc$/i.test(suffix) && !/^[1-9][0-9]{0,2},[0-9]{3}$/.test(digits))
+    digits = digits.replace(/^([0-9]+),([0-9]+)$/, '$1.$2');
   if (/^(?:sat(?:oshi)?s?)?$/i.test(suffix)) {
     // `100.000` stays, since it may be a hundred thousand.
     digits = digits.replace(/(?<=[0-9])[.,](?:0{1,2}|0{4,})$/, '');
@@ -61,8 +89,8 @@ export function amountText(cell: string, unit: string, hasThousands: boolean): s
   return `${digits} ${suffix}`;
 }
 
-/** Writes out `1E+06` and `1.5e-3`. */
-function withoutExponent(number: string): string {
+/** Writes out `1E+06` and `1.5e-3`. One sat is the decimal place `satPlaces` of the number. */
+function withoutExponent(number: string, isRound: boolean, satPlaces: number): string {
   const [, whole, decimals = '', exponent] = /^([1-9])(?:[.,]([0-9]+))?e([+-]?[0-9]{1,2})$/i.exec(number) ?? [];
   if (whole === undefined) return number;
   const [digits, point] = [whole + decimals, 1 + Number(exponent)];
@@ -70,9 +98,11 @@ function withoutExponent(number: string): string {
     point <= 0
       ? `0.${'0'.repeat(-point)}${digits}`
       : `${digits.slice(0, point).padEnd(point, '0')}.${digits.slice(point)}`.replace(/\.0*$/, '');
-  // People choose round amounts, so more digits than two suggest that the spreadsheet has cut off the rest.
-  const hasAllDigits = point > 0 && digits.length >= point;
-  if (hasAllDigits || digits.replace(/0+$/, '').length <= 2) return plain;
+  // More digits than two suggest that the spreadsheet has cut off the rest. So do the zeros of `1.00E+05`: they come
+  // from a format that rounds, while programs write an exact number in its shortest form.
+  const hasAllDigits = digits.length >= point + satPlaces;
+  const isShort = isRound ? digits.replace(/0+$/, '').length <= 2 : /^.[1-9]?$/.test(digits);
+  if (hasAllDigits || isShort) return plain;
   throw new InvalidArgumentError(
     `Expected all digits, since a spreadsheet may have rounded ${number}. Format the column as a number, or write ${plain}.`,
   );

@@ -1,0 +1,25 @@
+/** Says what the rows of a list stand for. Each row has a payee, which is a node or an address, and an amount. */
+export interface ListKind {
+  /** What a row does, after "so every row" and after "and". */
+  readonly does: string;
+  readonly doesNothing: string;
+  /** The payee, as in "expected a node id" and "got no node". */
+  readonly payee: { readonly expected: string; readonly noun: string; readonly example: string };
+  /** Says what a list can give, as the start of a sentence. */
+  readonly gives: string;
+  /** Finds a text that can only be a payee. */
+  readonly id: RegExp;
+  /** The first that matches names the column of the payees. */
+  readonly headings: readonly RegExp[];
+  /** Matches the headings of columns that are only remarks. */
+  readonly notes: RegExp;
+  /** Matches a word that sets a term which a list cannot set. */
+  readonly terms?: RegExp;
+  /** Each payee matches `id`, and so is found in any column. */
+  readonly hasOnlyIds?: true;
+  /** People choose round amounts, so that `1.50E+06` has lost no digits. */
+  readonly isRound?: true;
+  /** Returns the amount that a payee names by itself, in sat. Throws `InvalidArgumentError`. */
+  readonly amountOf?: (payee: string, isAmountOpen: boolean) => bigint | undefined;
+  readonly maxRows?: number;
+}
