@@ -89,11 +89,12 @@ export function towerApi(parts: TowerApiParts): TowerApi {
           ...tower.own.breaches().map((breach) => breachView(breach, aliases.get(breach.ownNodeId))),
           ...guests.breaches().map((breach) => breachView(breach, names.get(breach.invitationId))),
         ],
-        alarms: alarms.list().map(({ code, message, sinceMs, advice }) => ({
+        alarms: alarms.list().map(({ code, message, sinceMs, advice, isMild }) => ({
           code,
           message,
           sinceMs,
           advice: adviceOn({ code, advice }),
+          ...(isMild === true && { mild: isMild }),
         })),
       };
     },
