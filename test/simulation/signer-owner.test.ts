@@ -46,6 +46,21 @@ describe('an approval', () => {
     expect([signer.signer.alarms.list(), signer.signer.context.store.approvals.list()]).toEqual([[], []]);
   });
 
+  it('frees one recipient of a withdrawal, and the others count together', async () => {
+    const line = await signerLine({ dailyLimitSat: 10_000n });
+    const api = apiOf(line.mesh, line.bob);
+    const others = [line.alice, line.carol].map(({ node }) => node.wallet.newAddress().address);
+    const withdraw = (amountSat: bigint) =>
+      api.withdraw({
+        recipients: [{ address: STRANGER, amountSat: 300_000n }, ...others.map((address) => ({ address, amountSat }))],
+      });
+    await asOwner(line, { type: 'approve', kind: 'withdrawal', subject: THIEFS_ADDRESS, amountMsat: 300_000_000n });
+    await expect(withdraw(5_001n)).rejects.toMatchObject({ code: 'signer_limit' });
+    await withdraw(4_000n);
+    await quiet(line.mesh);
+    expect((await api.getinfo({})).signer?.remainingSat).toBe(2_000n);
+  });
+
   it('gives a thief no more than its amount, across parts, channels and restarts', async () => {
     const { bench, ours } = await Bench.withChannels({ dailyLimitSat: 0n });
     const other = await bench.open({ by: 'node' });

@@ -126,7 +126,7 @@ export function entryOf(kind: ListKind, row: Row, given: Columns | undefined): E
     else if (kind.hasOnlyIds && kind.id.test(cell))
       throw new InvalidArgumentError(`Expected one ${noun} in a row, got another in column ${index + 1}.`);
     else {
-      const maySplit = index === columns.amount + 1 && row.separator === ',';
+      const maySplit = index === columns.amount + 1 && row.separator === ',' && mayBeOneNumber(amount, cell);
       checkNote(kind, cell, { index, isNote: kind.notes.test(heading), maySplit, hasUnit });
     }
   }
@@ -137,18 +137,24 @@ export function entryOf(kind: ListKind, row: Row, given: Columns | undefined): E
   return { payee, amount, unit };
 }
 
+/** A comma follows no decimals, as in `0.015,1042`, and no date follows a comma within a number. */
+const mayBeOneNumber = (amount: string, next: string): boolean =>
+  looksLikeAmount(next) &&
+  !/\..*\./.test(next) &&
+  (!amount.includes('.') || /^[1-9][0-9]*(?:\.[0-9]{3})+$/.test(amount));
+
 interface Place {
   readonly index: number;
   /** The heading says that the column holds remarks. */
   readonly isNote: boolean;
-  /** A number here may be the rest of the amount, as in `bob,250,000`, whatever its heading is. */
+  /** The cell may be the rest of the amount, as in `bob,250,000`, whatever its heading is. */
   readonly maySplit: boolean;
   /** The amount has a unit, which a remark does not change. */
   readonly hasUnit: boolean;
 }
 
 function checkNote(kind: ListKind, cell: string, { index, isNote, maySplit, hasUnit }: Place): void {
-  const isNumber = isNote ? maySplit && looksLikeAmount(cell) : /[0-9]/.test(cell);
+  const isNumber = isNote ? maySplit : /[0-9]/.test(cell);
   // The initial in `Ann M. Lee` is no million.
   const words = cell.replaceAll(/\b[KM]\.|(?<=\p{L} )[KM]\b/gu, '');
   const unit = isNote && hasUnit ? undefined : (scaleIn(words) ?? unitsIn(words)[0]);
