@@ -47,6 +47,7 @@ async function seesItself(state: string, name: string): Promise<void> {
   const text = await metrics.text();
   expect(text).toContain('runnel_channels{state="normal"} 1\n');
   expect(text).toMatch(/^runnel_turn_duration_seconds_count [1-9]/m);
+  expect(text).toMatch(/^runnel_disk_free_bytes [0-9]/m);
   expect((await fetch(`http://127.0.0.1:${port}/metrics`)).status).toBe(401);
 }
 
