@@ -54,7 +54,9 @@ export function obstacleIn(kind: ListKind, heading: string): string | undefined 
   const words = wordsOf(heading).filter((word) => unitOfWord(word) === undefined);
   const isObstacle = (word: string): boolean =>
     SCALE.test(word) || termIn(kind, word) !== undefined || isCurrency(word);
-  return words.find(isObstacle) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
+  // `(USDT)` is no currency that we know, and no sat either.
+  const code = /\(([A-Z]{3,4})\)/.exec(heading)?.[1]?.toLowerCase();
+  return words.find((word) => isObstacle(word) || word === code) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
 }
 
 interface Form {

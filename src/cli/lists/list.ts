@@ -21,6 +21,9 @@ export interface Item {
 
 export type Warn = (warning: string) => void;
 
+/** No list comes near this, with all its titles and empty rows. */
+const MAX_LINES = 20_000;
+
 const hasCells = (row: Row): boolean => filledOf(row).length > 0;
 
 /** Reads words such as `<payee>=<amount>`. Throws `NotDoneError` that names the wrong word. */
@@ -36,6 +39,7 @@ export function itemsOfText(kind: ListKind, text: string, file: string, warn: Wa
   const numIds = records.filter((record) => kind.id.test(record.text) && !/^\s*#/.test(record.text)).length;
   if (numIds > (kind.maxRows ?? Infinity))
     throw wrong(`${file}: expected at most ${kind.maxRows} rows in one transaction, got ${numIds}. Split the list.`);
+  if (records.length > MAX_LINES) throw wrong(`${file}: expected at most ${MAX_LINES} lines, got ${records.length}`);
   const rowsWith = (separator?: string): Row[] =>
     records.map((record) => rowOf(record.text, `${file}, line ${record.line}`, separator));
   const all = rowsWith();

@@ -3,7 +3,8 @@
 /** A comment follows an amount. A `#` before it belongs to the alias. */
 const COMMENT = /(?<=[\s=,;]"?[0-9][^#]{0,64})\s#.*$/;
 /** Here the comma is part of the amount, as in `bob 100,000` and `bob 0,01 btc`. */
-const COMMA_IN_AMOUNT = /^([^=,;"\t]+?)\s+([0-9]+(?:,[0-9]{1,3})+(?:\.[0-9]+)?\s*[a-z]*|[0-9]+,[0-9]+\s*btc)$/i;
+const COMMA_IN_AMOUNT =
+  /^([^=,;"\t]*?[^=,;"\s])\s+([0-9]+(?:,[0-9]{1,3})+(?:\.[0-9]+)?\s*[a-z]*|[0-9]+,[0-9]+\s*btc)$/i;
 /** RFC 4180: a cell in quotes may hold separators, and has its own quotes twice. */
 const QUOTED = /"(?:[^"]|"")*"/g;
 /** The `=` of a link's parameter separates no cells. */

@@ -66,6 +66,7 @@ it.each([
   ['address,BTC\n<A>,1.23E+00', 'may have rounded'],
   ['address,amount,id,ref\n<A>,500,123,456', 'line 2: "500,123,456" could be one amount or several columns'],
   ['address,amount (CHF)\n<A>,5000', 'says chf'],
+  ['address,amount (USDT)\n<A>,5000', 'says usdt'],
   ['address CHF\n<A> 5000', 'line 1: This title says chf'],
   ['<A>,5000,CHF', 'Expected the unit sat, msat or BTC'],
   ['address,amount,note\n<A>,5000,in thousands', 'line 2: "in thousands"'],
@@ -85,6 +86,7 @@ it.each([
 
 it('a list that is too long is refused before its rows are read', () => {
   expect(() => read('<A>,x\n'.repeat(1_001))).toThrow('expected at most 1000 rows in one transaction, got 1001');
+  expect(() => read('a,1\n'.repeat(20_001))).toThrow('expected at most 20000 lines');
 });
 
 it.each([
