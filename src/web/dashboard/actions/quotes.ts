@@ -94,7 +94,7 @@ export const feeText = (feeSat: string, feeratePerKw: number | undefined): strin
 
 export async function withdrawalQuote(
   client: NodeClient,
-  terms: Pick<Input<'withdraw'>, 'address' | 'amountSat' | 'all' | 'feeratePerKw' | 'utxos'>,
+  terms: Pick<Input<'withdraw'>, 'amountSat' | 'all' | 'feeratePerKw' | 'utxos'> & { readonly address: string },
 ): Promise<Quote> {
   const estimate = await client.call('estimatefee', { action: 'withdraw', ...terms });
   const { amountSat, feeSat, feeratePerKw = terms.feeratePerKw } = estimate;
