@@ -8,10 +8,7 @@ import { estimateOf, type FeeQuestion } from './estimate.ts';
  * Resolves once no unconfirmed deposit stands between the wallet and this transaction. If the funds are still lacking
  * then, for example because the deposit was dropped, the command itself says so.
  */
-export async function awaitDeposit(
-  { client, progress, note }: Call<unknown>,
-  question: FeeQuestion,
-): Promise<void> {
+export async function awaitDeposit({ client, progress, note }: Call<unknown>, question: FeeQuestion): Promise<void> {
   const awaitedFor = (): Promise<string | undefined> =>
     estimateOf(client, question).then(
       () => undefined,

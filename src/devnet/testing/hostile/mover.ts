@@ -81,7 +81,7 @@ export class Mover {
         for (const { peer } of world.named(move.offline ?? '')) peer.goOffline();
         return world.rollback.start(move.states);
       case 'deposit':
-        return world.deposit(move.count, BigInt(move.sat));
+        return world.deposit(move.count, BigInt(move.sat), move.isRelayed === true);
       case 'crowd':
         for (let left = move.count; left > 0 && this.#numStrangers < MAX_CROWD; left--)
           openChannel(world, `sybil${(this.#numStrangers += 1)}`, move);

@@ -132,7 +132,7 @@ export const MOVES = [
   move('claim', { peer: villain, to, ...weight, ...again }, 3),
   move('pin', { peer: villain, ...descendants }, 6),
   move('cycle', { peer: villain, ...again }, 2),
-  move('deposit', { count: whole(1, 300, 12, 140), sat: whole(294, 20_000, 680, 1_000) }, 1.5),
+  move('deposit', { count: whole(1, 300, 12, 140), sat: whole(294, 20_000, 680, 1_000), isRelayed: flag(60) }, 1.5),
   // The surroundings. `restart` kills the victim at once, or before the n-th commit, message or broadcast from now on.
   move(
     'spike',

@@ -86,6 +86,7 @@ export class Purse {
   readonly #blocks: Blocks;
   readonly #market: FeeMarket;
   #coins: ShownCoin[] = [];
+  #replaceable: Coin | undefined;
   #ballastLeft = BALLAST_PER_RUN;
 
   constructor(blocks: Blocks, market: FeeMarket) {
@@ -118,6 +119,17 @@ export class Purse {
     const coin = this.coin();
     this.#coins = this.#coins.filter((each) => each !== coin);
     return coin && spend({ coin, payments, feeratePerKw: this.#market.lowestPerKw });
+  }
+
+  /** Like `payment`, but replaces the last payment of this kind while that is in the mempool. */
+  replacingPayment(payments: readonly Output[]): Transaction | undefined {
+    const rival = this.#replaceable && this.#blocks.waiting(this.#replaceable);
+    const coin = (this.#replaceable = rival === undefined ? this.coin() : this.#replaceable);
+    const { feeratePerKw } = this.termsOf({}, undefined, undefined, rival);
+    const leastFeeSat = rival
+      ? rival.feeSat + feeOf(BASE_WEIGHT + payments.length * BALLAST_WEIGHT, INCREMENTAL_FEERATE_PER_KW)
+      : 0n;
+    return coin && spend({ coin, payments, feeratePerKw: feeratePerKw ?? 0, leastFeeSat });
   }
 
   /** Returns the largest output of a transaction that pays to the purse. */

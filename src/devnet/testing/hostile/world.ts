@@ -144,10 +144,12 @@ export class World {
     this.#repeated.push({ act, lastHeight: this.blocks.height + repeats, isEarly: isEarly === true });
   }
 
-  /** The attacker pays many small UTXOs to an address that it has seen on chain. */
-  deposit(count: number, amountSat: Sat): void {
-    const transaction = this.purse.payment(Array.from({ length: count }, () => ({ script: this.#script, amountSat })));
-    if (transaction === undefined || !this.blocks.favourIfValid(transaction)) return;
+  /** The attacker pays many small UTXOs to an address that it has seen on chain, through a miner or the mempool. */
+  deposit(count: number, amountSat: Sat, isRelayed: boolean): void {
+    const payments = Array.from({ length: count }, () => ({ script: this.#script, amountSat }));
+    const transaction = isRelayed ? this.purse.replacingPayment(payments) : this.purse.payment(payments);
+    if (transaction === undefined) return;
+    if (!(isRelayed ? this.blocks.offer(transaction) : this.blocks.favourIfValid(transaction))) return;
     this.victim.deposits.set(transaction.getId(), BigInt(count) * amountSat);
     this.note('deposit');
   }

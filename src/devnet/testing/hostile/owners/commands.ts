@@ -161,6 +161,7 @@ function waitingTxids({ node }: Owner): string[] {
   const splices = [...node.channels.all()].flatMap(({ data }) => attemptsOf(data).at(-1) ?? []);
   return [
     ...node.wallet.unconfirmedTransactions().map((transaction) => transaction.getId()),
+    ...node.wallet.deposits.all().map(({ txid }) => txid),
     ...splices.map(({ funding }) => displayTxid(funding.txid)),
   ];
 }

@@ -38,11 +38,13 @@ export class LiveChecks {
   }
 
   /**
-   * Checks the total of a node's unbacked HTLCs. Only a smaller wallet, higher feerates or the owner's own payments
+   * Checks a node's deposits, and the total of its unbacked HTLCs. Only a smaller wallet, higher feerates or the owner's own payments
    * excuse a total above the limit, and only until the HTLCs of that time have ended.
    */
   watch(owner: Owner): void {
     const { reserve, wallet, channels, payments } = owner.node;
+    if (wallet.deposits.all().some(({ txid, isCpfp }) => !isCpfp && !owner.deposits.has(txid)))
+      this.faults.add(`${owner.name} shows funds of its own as an unconfirmed deposit`);
     const [walletSat, { feeratePerKw }] = [wallet.availableForFeesSat(), reserve];
     const last = this.#means.get(owner) ?? { walletSat, feeratePerKw, isEroded: false };
     const forwards = payments.acceptedHtlcs().filter(({ outgoing }) => outgoing !== undefined);
