@@ -262,7 +262,6 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
     events.publish({ type: 'block', timeMs: clock.now(), height, hash });
   return {
     onBlock(block) {
-      parts.depositWatch.blockConnected(block);
       publish(block);
       funding.blockConnected(block);
       backups.blockConnected();

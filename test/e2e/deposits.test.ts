@@ -24,7 +24,7 @@ describe.skipIf(bitcoind === undefined)('a deposit on a real bitcoind', () => {
     const coin = Transaction.fromHex(tx[0]!.hex);
     const [owner, peer] = await Promise.all(['owner', 'peer'].map((name) => daemons.start(name, chain).client()));
     const { nodeId, addresses } = await peer!.getinfo();
-    await owner!.connect({ peer: addresses[0]! });
+    await owner!.connect({ nodeId, address: addresses[0]! });
     const start = (...args: string[]) =>
       promisify(execFile)(process.execPath, [programPath('runnel'), ...args], {
         env: { RUNNEL_DIR: daemons.dataDirOf('owner') },

@@ -118,7 +118,7 @@ export class Deposits {
   /** Takes transactions of the mempool that pay the wallet. They replace the deposits that they conflict with. */
   add(transactions: readonly Transaction[]): void {
     const added = transactions.map((each) => this.#depositOf(each)).filter(({ txid }) => !this.#deposits.has(txid));
-    for (const { transaction } of added) this.dropRivalsOf(transaction);
+    for (const { transaction } of added) this.#removeSpendersOf(transaction);
     const kept = withinLimits([...this.all(), ...added]);
     for (const deposit of this.all()) if (!kept.has(deposit)) this.remove(deposit.txid, 'dropped');
     const admitted = added.filter((deposit) => kept.has(deposit));
@@ -130,24 +130,27 @@ export class Deposits {
     for (const deposit of admitted) this.#tell(deposit, 'unconfirmed');
   }
 
-  /** Drops the deposits that spend an input of this transaction, and their CPFP transactions. */
-  dropRivalsOf(transaction: Transaction): void {
-    for (const input of outpointsSpentBy(transaction)) {
-      const rival = this.#spenders.get(outpointText(input));
-      if (rival !== undefined) this.remove(rival.txid, 'dropped');
-    }
+  /** Call this when the wallet has stored a block, so that no amount is shown twice. */
+  blockConnected(transactions: readonly Transaction[]): void {
+    if (this.#deposits.size > 0) for (const transaction of transactions) this.#removeSpendersOf(transaction);
   }
 
+  /** A deposit's CPFP transaction goes with it. If the deposit has confirmed, the wallet has taken that one over. */
   remove(txid: DisplayTxid, status: Exclude<DepositStatus, 'unconfirmed'>): void {
     const deposit = this.#deposits.get(txid);
     if (deposit === undefined) return;
-    if (status === 'dropped')
-      for (const child of deposit.outputs.flatMap((output) => this.cpfpOf(output) ?? []))
-        this.remove(child.txid, status);
+    for (const cpfp of deposit.outputs.flatMap((output) => this.cpfpOf(output) ?? [])) this.remove(cpfp.txid, status);
     this.#deposits.delete(txid);
     for (const output of deposit.outputs) this.#outputs.delete(outpointText(output));
     for (const input of deposit.inputs) this.#spenders.delete(input);
     this.#tell(deposit, status);
+  }
+
+  #removeSpendersOf(transaction: Transaction): void {
+    for (const input of outpointsSpentBy(transaction)) {
+      const txid = this.#spenders.get(outpointText(input))?.txid;
+      if (txid !== undefined) this.remove(txid, txid === transaction.getId() ? 'confirmed' : 'dropped');
+    }
   }
 
   #tell(deposit: Deposit, status: DepositStatus): void {

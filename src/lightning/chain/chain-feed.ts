@@ -263,6 +263,8 @@ export class ChainFeed {
 
   committed(): void {
     this.#partial.committed();
+    for (const event of this.#pending)
+      if (event.type === 'blockConnected') this.#wallet.deposits.blockConnected(event.block.transactions);
     this.#pending = [];
     this.#rewound = undefined;
     this.#savedTip = this.#tip;

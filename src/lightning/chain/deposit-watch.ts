@@ -1,8 +1,8 @@
-/** Keeps the wallet's unconfirmed deposits in step with the mempool and the blocks. */
+/** Keeps the wallet's unconfirmed deposits in step with the mempool. */
 import type { Transaction } from 'bitcoinjs-lib';
 import { splicesOf } from '../../../machines/channel/splice/funding-views.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
-import type { Block, Chain } from '../../bitcoin/chain/chain.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import { outpointsSpentBy, outpointText } from '../../bitcoin/wallet/records.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -52,14 +52,6 @@ export class DepositWatch {
     );
   }
 
-  /** Call this once the wallet has the block, so that no amount is shown twice. */
-  blockConnected({ transactions }: Block): void {
-    const { wallet } = this.#options;
-    const { deposits } = wallet;
-    for (const { txid } of deposits.all()) if (wallet.knows(txid)) deposits.remove(txid, 'confirmed');
-    if (deposits.all().length > 0) for (const transaction of transactions) deposits.dropRivalsOf(transaction);
-  }
-
   /** Closes, sweeps and the wallet's own transactions pay the wallet too, but the balance shows their funds already. */
   #add(transactions: readonly Transaction[]): void {
     const { wallet } = this.#options;
@@ -97,7 +89,7 @@ export class DepositWatch {
     if (missing.length === 0) return true;
     // A block that the wallet has not read yet may have confirmed them.
     if ((await chain.tip()).hash !== feed.tip?.hash) return false;
-    for (const txid of missing) wallet.deposits.remove(txid, wallet.knows(txid) ? 'confirmed' : 'dropped');
+    for (const txid of missing) wallet.deposits.remove(txid, 'dropped');
     return true;
   }
 }

@@ -72,11 +72,16 @@ describe('a dual funding', () => {
     await quiet(mesh);
     const { onchain, alarms } = await api.overview({});
     expect([onchain.confirmedSat, onchain.reservedSat, onchain.warning, alarms]).toEqual([0n, 0n, undefined, []]);
-    const cause = `${formatSat(onchain.unconfirmedSat)} of change becomes spendable once a dual-funded channel confirms`;
+    const cause = {
+      hint: expect.stringContaining(
+        `wait: ${formatSat(onchain.unconfirmedSat)} is the change of a dual-funded channel`,
+      ),
+      details: { awaitedChangeSat: onchain.unconfirmedSat },
+    };
     const { address } = await api.newaddress({});
-    await expect(openDual(pair)).rejects.toThrow(cause);
+    await expect(openDual(pair)).rejects.toMatchObject(cause);
     for (const amount of [{ amountSat: 50_000n }, { all: true }])
-      await expect(mesh.outcome(api.withdraw({ address, ...amount }))).rejects.toThrow(cause);
+      await expect(mesh.outcome(api.withdraw({ address, ...amount }))).rejects.toMatchObject(cause);
     await mine(mesh);
     await openDual(pair);
   });
