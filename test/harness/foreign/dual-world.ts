@@ -33,8 +33,8 @@ export class DualWorld {
     this.#program = program;
   }
 
-  async start({ isLight = false } = {}): Promise<void> {
-    this.world = await ForeignWorld.start(this.#program, this.#program.args, CONTRIBUTING, { isLight });
+  async start({ isLight = false, flags = [] as readonly string[] } = {}): Promise<void> {
+    this.world = await ForeignWorld.start(this.#program, this.#program.args, [...CONTRIBUTING, ...flags], { isLight });
     this.link = await LossyLink.start(this.world.foreign.address);
   }
 
