@@ -60,7 +60,7 @@ const batchSchema = z.array(answerSchema.extend({ id: z.int() }));
 
 interface HttpAnswer {
   readonly status: number;
-  readonly body: string;
+  readonly parts: readonly Buffer[];
 }
 
 /**
@@ -90,6 +90,14 @@ export class HttpChainRpc implements ChainRpc {
     return GATHERED.has(method) ? this.#gatherer.call(method, params) : this.#callAlone(method, params);
   }
 
+  async callUnparsed(method: string): Promise<readonly Uint8Array[]> {
+    const answer = await this.#send(method, { jsonrpc: '1.0', id: this.#nextId++, method, params: [] });
+    const start = Buffer.concat(answer.parts, 32).toString('latin1');
+    if (answer.status === 200 && /^\s*\{\s*"result"\s*:\s*\[/.test(start)) return answer.parts;
+    // This is an error, or a proxy has put the fields into another order.
+    return [Buffer.from(JSON.stringify(this.#resultIn(method, this.#jsonOf(method, answer)) ?? null))];
+  }
+
   /** Closes the connections. Calls that wait for an answer reject, and so do later ones. */
   close(): void {
     this.#isClosed = true;
@@ -98,7 +106,10 @@ export class HttpChainRpc implements ChainRpc {
   }
 
   async #callAlone(method: string, params: readonly unknown[]): Promise<unknown> {
-    const json = await this.#ask(method, { jsonrpc: '1.0', id: this.#nextId++, method, params });
+    return this.#resultIn(method, await this.#ask(method, { jsonrpc: '1.0', id: this.#nextId++, method, params }));
+  }
+
+  #resultIn(method: string, json: unknown): unknown {
     const answer = answerSchema.safeParse(json);
     if (!answer.success) throw this.#noAnswer(method, answer.error);
     return this.#resultOf(method, answer.data);
@@ -137,6 +148,10 @@ export class HttpChainRpc implements ChainRpc {
 
   /** Sends a request, and returns the JSON of its answer. */
   async #ask(method: string, request: object): Promise<unknown> {
+    return this.#jsonOf(method, await this.#send(method, request));
+  }
+
+  async #send(method: string, request: object): Promise<HttpAnswer> {
     const body = JSON.stringify(request);
     const hadAuthorization = this.#authorization !== undefined;
     let answer = await this.#post(method, body, this.#authorization ?? (await this.#readAuthorization()));
@@ -144,10 +159,11 @@ export class HttpChainRpc implements ChainRpc {
       answer = await this.#post(method, body, await this.#readAuthorization());
     }
     if (answer.status === 401) throw this.#refused();
-    return this.#jsonOf(method, answer);
+    return answer;
   }
 
-  #jsonOf(method: string, { status, body }: HttpAnswer): unknown {
+  #jsonOf(method: string, { status, parts }: HttpAnswer): unknown {
+    const body = Buffer.concat(parts).toString('utf8');
     if (status === 503) {
       throw new ChainUnavailableError(`${this.#where} is overloaded (${body.trim() || 'work queue depth exceeded'})`);
     }
@@ -289,7 +305,7 @@ async function readAnswer(response: IncomingMessage): Promise<HttpAnswer> {
     }
     parts.push(part);
   }
-  return { status: response.statusCode ?? 0, body: Buffer.concat(parts).toString('utf8') };
+  return { status: response.statusCode ?? 0, parts };
 }
 
 function isReset(error: unknown): boolean {

@@ -66,8 +66,6 @@ export const answers = {
   anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
   smartFee: z.object({ feerate: z.number().optional() }),
   mempoolInfo: z.object({ mempoolminfee: z.number() }),
-  /** A schema for each of 100,000 txids would cost more than the rest of the mempool watch. */
-  txids: z.custom<string[]>((list) => Array.isArray(list) && list.every((txid) => typeof txid === 'string')),
   mempoolEntry: z.object({
     vsize: z.int().positive(),
     ancestorsize: z.int().positive(),

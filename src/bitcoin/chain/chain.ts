@@ -13,6 +13,8 @@ import type { Mempool } from './mempool.ts';
  */
 export interface ChainRpc {
   call(method: string, params?: readonly unknown[]): Promise<unknown>;
+  /** Like `call` for a list, but resolves with JSON text in pieces. Parsing a long list is most of its cost. */
+  callUnparsed?(method: string): Promise<readonly Uint8Array[]>;
 }
 
 /**

@@ -3,6 +3,7 @@
  * txids, and fetch each transaction that the previous list lacked.
  */
 import { Transaction } from 'bitcoinjs-lib';
+import { fromString } from 'uint8arrays';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
@@ -10,8 +11,9 @@ import { btcToSat } from './amounts.ts';
 import { answers, ask, missingAs, NOT_FOUND } from './answers.ts';
 import type { ChainRpc } from './chain.ts';
 import { ChainForbiddenError } from './errors.ts';
-import { TxidSet } from './txid-set.ts';
+import { TxidList } from './txid-list.ts';
 
+const LIST = 'getrawmempool';
 const MIN_INTERVAL_MS = 2_000;
 /** A longer list is fetched less often, which keeps the cost of a second constant: 100,000 txids take 10 seconds. */
 const INTERVAL_MS_PER_TXID = 0.1;
@@ -73,28 +75,29 @@ export class Mempool {
 
   /** Watches the mempool until `signal` aborts. It makes one request at a time, so blocks always have a connection. */
   async watch(listener: MempoolListener, signal: AbortSignal): Promise<void> {
-    const { clock, pollIntervalMs, nextChange } = this.#options;
+    const { rpc, clock, pollIntervalMs, nextChange } = this.#options;
     const minMs = Math.max(MIN_INTERVAL_MS, pollIntervalMs);
-    let listed = new TxidSet();
+    const list = new TxidList();
     /** The newest txids are at the end, so that a new deposit does not wait for the backlog after a start. */
     let unread: DisplayTxid[] = [];
     while (!signal.aborted) {
       const beganMs = clock.now();
       let [dueMs, changed] = [beganMs + minMs, nextChange?.()];
       try {
-        const txids = await ask(this.#options.rpc, answers.txids, 'getrawmempool');
+        const json = await (rpc.callUnparsed?.(LIST) ??
+          rpc.call(LIST).then((txids) => [fromString(JSON.stringify(txids))]));
         const listingMs = clock.now() - beganMs;
-        dueMs = beganMs + Math.max(minMs, txids.length * INTERVAL_MS_PER_TXID, listingMs * INTERVAL_PER_LISTING);
-        const [before, now] = [listed, new TxidSet(txids.length)];
-        for (const txid of txids) now.add(txid);
-        listed = now;
-        unread = unread.filter((txid) => now.has(txid)).concat(txids.filter((txid) => !before.has(txid)));
+        const added = list.replace(json);
+        dueMs = beganMs + Math.max(minMs, list.size * INTERVAL_MS_PER_TXID, listingMs * INTERVAL_PER_LISTING);
+        unread = unread.concat(added);
+        // The oldest are dropped only if fetching fails for so long that the mempool turns over.
+        unread.splice(0, unread.length - 2 * list.size);
         while (unread.length > 0 && clock.now() < dueMs && !signal.aborted) {
           const found = await this.#wanted(unread.slice(-BATCH), listener);
           unread.splice(-BATCH);
           if (found.length > 0 && !signal.aborted) listener.onFound(found);
         }
-        if (signal.aborted || !(await listener.onListed((txid) => now.has(txid)))) changed = undefined;
+        if (signal.aborted || !(await listener.onListed((txid) => list.has(txid)))) changed = undefined;
       } catch (error) {
         if (signal.aborted) return;
         const isFinal = error instanceof ChainForbiddenError;
