@@ -15,19 +15,24 @@ export async function awaitDeposit({ client, progress, note }: Call<unknown>, qu
       (error: unknown) => {
         if (!(error instanceof ApiError)) throw error;
         if (error.details.problem === 'unconfirmed') return error.message;
-        return error.details.awaitsDeposit === true ? error.hint : undefined;
+        return error.details.awaitsDeposit === true ? causesOf(error) : undefined;
       },
     );
   const events = await client.events(['deposit', 'block']);
   try {
     const reason = await awaitedFor();
     if (reason === undefined) return;
-    note(`Waiting for funds. Nothing is opened if you stop this command now.\n${harmless(reason)}\n`);
+    note(`Waiting for a deposit: ${harmless(reason)}.\nIf you stop this command while it waits, it opens nothing.\n`);
     progress.show('waiting for the deposit to confirm …');
     do await events.next();
     while ((await awaitedFor()) !== undefined);
+    progress.clear();
+    note('The wait is over.\n');
   } finally {
     events.close();
     progress.clear();
   }
 }
+
+const causesOf = ({ details }: ApiError): string =>
+  (details.unspendable as { readonly text: string }[]).map(({ text }) => text).join('; ');

@@ -7,7 +7,7 @@ import { addressToScript, segwitAddress } from '../../src/bitcoin/wallet/address
 import { ungrouped } from '../../src/common/amounts.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { Bitcoind, bitcoind } from '../harness/chain/bitcoind.ts';
-import { paymentFrom, SENDER_SCRIPT, sent } from '../harness/chain/sender.ts';
+import { packageFeerate, paymentFrom, SENDER_SCRIPT, sent } from '../harness/chain/sender.ts';
 import { Daemons } from '../harness/cluster/daemon.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
 
@@ -52,8 +52,7 @@ describe.skipIf(bitcoind === undefined)('a deposit on a real bitcoind', () => {
       const bump = JSON.parse(
         await runnel('bumpfee', second.getId().slice(0, 8), '--feerate', `${satPerVbyte}sat/vB`, '--json'),
       );
-      const { fees, ancestorsize } = (await chain.rpc.call('getmempoolentry', [bump.txid])) as any;
-      expect((fees.ancestor * 1e8) / ancestorsize).toBeCloseTo(satPerVbyte, 0);
+      expect(await packageFeerate(chain.rpc, bump.txid)).toBeCloseTo(satPerVbyte, 0);
     }
     await chain.mine(1);
     await expect.poll(async () => (await owner!.channels()).channels[0]?.state, PATIENCE).toBe('confirming');
@@ -62,7 +61,7 @@ describe.skipIf(bitcoind === undefined)('a deposit on a real bitcoind', () => {
     const { stdout, stderr } = await opening;
     expect([ungrouped(stdout), stderr]).toEqual([
       expect.stringContaining('500000'),
-      expect.stringContaining('Waiting for funds'),
+      expect.stringMatching(/^Waiting for a deposit.*\nThe wait is over/s),
     ]);
   });
 });

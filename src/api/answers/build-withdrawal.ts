@@ -4,25 +4,33 @@ import { WalletError } from '../../bitcoin/wallet/errors.ts';
 import type { FundedTransaction } from '../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { Input } from '../contract.ts';
+import type { Unspendable } from '../contract/unspendable.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { choiceOf } from './refs/find-utxos.ts';
+import { explainFunds } from './unspendable.ts';
 
 export type WithdrawalTerms = Pick<Input<'withdraw'>, 'address' | 'amountSat' | 'recipients' | 'utxos'>;
 
 /** Builds a withdrawal to one address or to several, and reserves its inputs. `sentSat` is what they get in total. */
 export function buildWithdrawal(
-  { wallet }: ApiNode,
+  node: ApiNode,
   { address = '', amountSat, recipients, utxos }: WithdrawalTerms,
   feeratePerKw: number,
   reference: string,
-): FundedTransaction & { readonly sentSat: Sat } {
+): FundedTransaction & { readonly sentSat: Sat; readonly left: { unspendable?: Unspendable[] } } {
+  const { wallet } = node;
+  const unspendable = (amountSat ?? recipients ?? utxos) === undefined ? explainFunds(node, feeratePerKw) : [];
   const request = { feeratePerKw, reference, choice: choiceOf(utxos) };
   const outputs = recipients?.map((each) => outputOf(wallet.scriptOf(each.address), each));
   const built =
     outputs === undefined
       ? wallet.buildSend({ ...request, address, amountSat: amountSat ?? 'all' })
       : wallet.fundTransaction({ ...request, outputs });
-  return { ...built, sentSat: sumOf(built.outputIndexes.map((index) => built.transaction.outs[index]?.value ?? 0n)) };
+  return {
+    ...built,
+    left: unspendable.length === 0 ? {} : { unspendable },
+    sentSat: sumOf(built.outputIndexes.map((index) => built.transaction.outs[index]?.value ?? 0n)),
+  };
 }
 
 /** The wallet refuses dust too, but cannot say whose it is. */

@@ -19,7 +19,7 @@ export function depositsText({ wallet: { deposits }, remoteSigner }: Parts): str
     all.length === 1
       ? ['an unconfirmed deposit, and counts once it confirms', 'it']
       : [`in ${all.length} unconfirmed deposits, and counts once they confirm`, 'the largest'];
-  const bump = remoteSigner === undefined ? ` (\`runnel bumpfee ${largest.txid.slice(0, 8)}\` speeds ${which} up)` : '';
+  const bump = remoteSigner === undefined ? `; \`runnel bumpfee ${largest.txid.slice(0, 8)}\` speeds ${which} up` : '';
   return `${formatSat(deposits.totalSat())} is ${what}${bump}`;
 }
 

@@ -52,8 +52,8 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee' | 'e
   }: WithdrawalTerms & Pick<Input<'withdraw'>, 'feeratePerKw'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
     return rehearsed(() => {
-      const { feeSat, sentSat } = buildWithdrawal(node, terms, feerate, REFERENCE);
-      return { feeSat, amountSat: sentSat, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
+      const { feeSat, sentSat, left } = buildWithdrawal(node, terms, feerate, REFERENCE);
+      return { feeSat, amountSat: sentSat, ...left, ...(feeratePerKw === undefined && { feeratePerKw: feerate }) };
     });
   };
 

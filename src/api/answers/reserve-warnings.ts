@@ -25,6 +25,8 @@ export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Wa
   const after = wallet.feeReserve();
   const shortage = feeReserveWarning(after);
   if (before.neededSat === 0n || after.availableSat >= before.availableSat || shortage === undefined) return {};
+  // The reserve of closed channels comes back as change, and backs no payment meanwhile.
+  if (reserve.parts().closedSat === after.neededSat && !reserve.hasHtlcOutputs) return {};
   const inFlightSat = reserve.inFlightSat();
   const risk =
     inFlightSat === 0n ? '' : `, and a peer that force closes could steal HTLCs of ${formatSat(inFlightSat)}`;

@@ -90,7 +90,7 @@ export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendab
       const untilHeight = heights[cause];
       if (untilHeight === undefined || untilHeight <= height) return { cause, amountSat, text };
       const when = `${blocks(untilHeight - height)} from now, at height ${untilHeight}`;
-      return { cause, amountSat, untilHeight, text: `${text} (${when})` };
+      return { cause, amountSat, untilHeight, text: `${text}: ${when}` };
     });
 }
 

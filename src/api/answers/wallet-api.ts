@@ -113,6 +113,7 @@ export function walletApi(
         amountSat: sentSat,
         feeSat,
         rawTransaction: transaction.toHex(),
+        ...built.left,
         ...more,
       };
     },

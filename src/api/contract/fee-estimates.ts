@@ -5,6 +5,7 @@ import { method, methodForPrograms } from '../method.ts';
 import { ADDRESS } from './examples.ts';
 import { MAX_CHANNELS_AT_ONCE } from './openings.ts';
 import { recipients, RECIPIENTS_BODY_BYTES } from './recipients.ts';
+import { leftBehind } from './unspendable.ts';
 import { addUtxos, chosenUtxos, utxoFlag } from './utxo-choice.ts';
 import { hasSigner } from './wallet.ts';
 
@@ -33,6 +34,7 @@ const estimate = z.object({
     description:
       'Feerate in sat/kw that the node chose for a withdrawal, open or splice; absent if the request set a feerate',
   }),
+  unspendable: leftBehind,
   leaseWarning: z.string().optional().meta({
     description: 'Present if the close or splice would break the lease of a channel that this node has sold',
   }),

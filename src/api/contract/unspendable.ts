@@ -31,6 +31,11 @@ export const unspendable = z
 
 export type Unspendable = z.output<typeof unspendable>;
 
+export const leftBehind = z
+  .array(unspendable)
+  .optional()
+  .meta({ description: 'What a withdrawal of all funds leaves behind, and why; absent if nothing' });
+
 export const depositNote = z.string().optional().meta({
   description: 'Present if the node sees no mempool, as a light node does, and so shows only confirmed deposits',
 });

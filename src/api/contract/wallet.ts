@@ -25,7 +25,7 @@ import { label } from './labels.ts';
 import { history, pageEnd, skippedRows } from './lists.ts';
 import { recipients, RECIPIENTS_BODY_BYTES } from './recipients.ts';
 import { risk } from './risk.ts';
-import { depositNote, unspendable } from './unspendable.ts';
+import { depositNote, leftBehind, unspendable } from './unspendable.ts';
 import { addUtxos, chosenUtxos, freezeMethods, utxoFlag } from './utxo-choice.ts';
 
 export const hasSigner = z.literal(true).optional().meta({
@@ -330,6 +330,7 @@ export const walletMethods = {
       numRecipients: count.optional().meta({ description: 'Present if the request had `recipients`' }),
       amountSat: sat.meta({ description: 'Amount sent, to all recipients together' }),
       feeSat: sat,
+      unspendable: leftBehind,
       rawTransaction: hex,
       warning,
       reserveWarning,

@@ -13,12 +13,13 @@ import type { ChainRpc } from './chain.ts';
 import { ChainForbiddenError } from './errors.ts';
 import { TxidList } from './txid-list.ts';
 
-const LIST = 'getrawmempool';
 const MIN_INTERVAL_MS = 2_000;
 /** A longer list is fetched less often, which keeps the cost of a second constant: 100,000 txids take 10 seconds. */
 const INTERVAL_MS_PER_TXID = 0.1;
 /** Listing takes at most one part in so many of the time, which protects a slow bitcoind and a slow connection. */
 const INTERVAL_PER_LISTING = 20;
+/** One response that was slow by accident must not stop the watch for long. */
+const MAX_SLOW_INTERVAL_MS = 120_000;
 /** So many standard transactions fit in one response, even if all have the maximum size. */
 const BATCH = 50;
 
@@ -84,11 +85,12 @@ export class Mempool {
       const beganMs = clock.now();
       let [dueMs, changed] = [beganMs + minMs, nextChange?.()];
       try {
-        const json = await (rpc.callUnparsed?.(LIST) ??
-          rpc.call(LIST).then((txids) => [fromString(JSON.stringify(txids))]));
-        const listingMs = clock.now() - beganMs;
+        const json = await listOf(rpc).finally(() => {
+          const slowMs = Math.min((clock.now() - beganMs) * INTERVAL_PER_LISTING, MAX_SLOW_INTERVAL_MS);
+          dueMs = Math.max(dueMs, beganMs + slowMs);
+        });
         const added = list.replace(json);
-        dueMs = beganMs + Math.max(minMs, list.size * INTERVAL_MS_PER_TXID, listingMs * INTERVAL_PER_LISTING);
+        dueMs = Math.max(dueMs, beganMs + list.size * INTERVAL_MS_PER_TXID);
         unread = unread.concat(added);
         // The oldest are dropped only if fetching fails for so long that the mempool turns over.
         unread.splice(0, unread.length - 2 * list.size);
@@ -118,4 +120,8 @@ export class Mempool {
       .flatMap((hex) => (hex === undefined ? [] : Transaction.fromHex(hex)))
       .filter(({ outs }) => outs.some(({ script }) => listener.wants(script)));
   }
+}
+
+async function listOf(rpc: ChainRpc): Promise<readonly Uint8Array[]> {
+  return rpc.callUnparsed?.('getrawmempool') ?? [fromString(JSON.stringify(await rpc.call('getrawmempool')))];
 }

@@ -79,7 +79,7 @@ export class DepositBumps {
     }
     // The sender chooses the size of the deposit and of its ancestors, and thus what a feerate costs us.
     if (2n * feeSat > amountSat || amountSat - feeSat < dustLimit(script)) {
-      const cost = `CPFP would cost ${formatSat(feeSat)}, too much for a deposit of ${formatSat(amountSat)}`;
+      const cost = `CPFP would cost ${formatSat(feeSat)}, and may take at most half of the deposit of ${formatSat(amountSat)}`;
       throw new WalletError('not_bumpable', `${cost}: choose a lower feerate, or ask the sender to raise the fee`, {
         txid,
       });

@@ -27,6 +27,9 @@ function nodeFacts(overview: Overview) {
   };
 }
 
+const emptyWalletNote = ({ confirmedSat, unconfirmedSat, depositNote }: Overview['onchain']): string | undefined =>
+  confirmedSat + unconfirmedSat === 0n ? depositNote : undefined;
+
 export function briefOverview(overview: Overview): string {
   const { onchain, pending, streams, fees, alarms } = overview;
   const facts = list({
@@ -46,6 +49,7 @@ export function briefOverview(overview: Overview): string {
     'earned by forwarding': msatIfAny(fees.totalMsat),
     'lost by forwarding': msatIfAny(fees.lostMsat),
     warning: onchain.warning,
+    note: emptyWalletNote(onchain),
   });
   const { shown, rest } = firstAlarms(alarms);
   const more = rest === undefined ? '' : `\n${rest}; --verbose shows all`;
@@ -55,7 +59,7 @@ export function briefOverview(overview: Overview): string {
 export function renderOverview(overview: Overview): string {
   const { fees, forwards, payments, invoices, pending, streams, onchain, alarms } = overview;
   const parts = [
-    list({ ...nodeFacts(overview), warning: onchain.warning }),
+    list({ ...nodeFacts(overview), warning: onchain.warning, note: emptyWalletNote(onchain) }),
     section(
       'liquidity',
       list({

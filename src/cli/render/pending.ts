@@ -192,7 +192,12 @@ const stateText: Readonly<Record<PendingChannel['outputs'][number]['state'], str
 const renderTransactions = (transactions: Pending['transactions']): string =>
   table(
     ['TXID', 'WHAT', 'AMOUNT', 'FEE'],
-    transactions.map(({ txid, kind, amountSat, feeSat }) => [txid, kind, formatSat(amountSat), satCell(feeSat)]),
+    transactions.map(({ txid, kind, amountSat, feeSat }) => [
+      txid,
+      kind === 'withdrawal' && amountSat === 0n ? 'fee' : kind,
+      formatSat(amountSat),
+      satCell(feeSat),
+    ]),
     'none',
   );
 

@@ -120,9 +120,16 @@ export function renderTransactions({ transactions, total, ...marks }: Output<'tr
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 
-export function renderWithdrawal({ txid, numRecipients, amountSat, feeSat, warning }: Output<'withdraw'>): string {
-  return list({ txid, recipients: numRecipients, amount: formatSat(amountSat), fee: formatSat(feeSat), warning });
+export function renderWithdrawal(withdrawal: Output<'withdraw'>): string {
+  const { txid, numRecipients, amountSat, feeSat, warning } = withdrawal;
+  const facts = { txid, recipients: numRecipients, amount: formatSat(amountSat), fee: formatSat(feeSat), warning };
+  return list(facts) + leftBehind(withdrawal);
 }
+
+const leftBehind = ({ unspendable }: Pick<Output<'withdraw'>, 'unspendable'>): string =>
+  unspendable === undefined
+    ? ''
+    : `\n\nNot included:\n${unspendable.map(({ text }) => `  ${harmless(text)}.`).join('\n')}`;
 
 export function renderMerge({ txid, numMerged, numLeft, amountSat, feeSat, warning }: Output<'consolidate'>): string {
   const merged = list({
@@ -147,12 +154,14 @@ export function renderBump({ txid, kind, bumpedTxid, feeSat, warning }: Output<'
 
 export function renderEstimate(estimate: Output<'estimatefee'>): string {
   const { feeSat, amountSat } = estimate;
-  return list({
-    fee: formatSat(feeSat),
-    amount: formatSat(amountSat),
-    'share of the amount': feeShare(estimate),
-    lease: estimate.leaseWarning,
-  });
+  return (
+    list({
+      fee: formatSat(feeSat),
+      amount: formatSat(amountSat),
+      'share of the amount': feeShare(estimate),
+      lease: estimate.leaseWarning,
+    }) + leftBehind(estimate)
+  );
 }
 
 /** Returns the fee in percent of the amount, with a decimal below 10 %. Returns undefined if there is no amount. */

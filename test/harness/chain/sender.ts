@@ -26,6 +26,15 @@ export function paymentFrom(
   return transaction;
 }
 
+/** Returns the feerate of a mempool transaction together with its ancestors, in sat/vB. */
+export async function packageFeerate(rpc: ChainRpc, txid: string): Promise<number> {
+  const { fees, ancestorsize } = (await rpc.call('getmempoolentry', [txid])) as {
+    fees: { ancestor: number };
+    ancestorsize: number;
+  };
+  return (fees.ancestor * 1e8) / ancestorsize;
+}
+
 export async function sent(rpc: ChainRpc, transaction: Transaction): Promise<Transaction> {
   await rpc.call('sendrawtransaction', [transaction.toHex(), 0]);
   return transaction;

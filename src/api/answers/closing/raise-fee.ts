@@ -9,8 +9,9 @@ import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import { type FeeBump, WalletError } from '../../../bitcoin/wallet/wallet.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
-import { ApiError } from '../../errors.ts';
+import { ApiError, kindOf } from '../../errors.ts';
 import { shownLive } from '../channels/shown-channel.ts';
+import { depositMark } from '../deposit-notes.ts';
 import { broadcastBooked } from './broadcast-booked.ts';
 import { bumpDeposit, planDepositBump } from './bump-deposit.ts';
 import { canReplaceClose } from './can-replace-close.ts';
@@ -65,15 +66,14 @@ export async function raiseFee(
   return { txid: bump.txid, kind, bumpedTxid, feeSat, rawTransaction: transaction.toHex(), ...more };
 }
 
-function bumpedByWallet(
-  { wallet, channels }: ApiNode,
-  txid: DisplayTxid,
-  feeratePerKw: number,
-  mayAddUtxos: boolean,
-): FeeBump {
+function bumpedByWallet(node: ApiNode, txid: DisplayTxid, feeratePerKw: number, mayAddUtxos: boolean): FeeBump {
+  const { wallet, channels } = node;
   try {
     return wallet.bumpTransaction(txid, feeratePerKw, undefined, mayAddUtxos);
   } catch (error) {
+    const { depositNote: hint } = depositMark(node);
+    if (hint !== undefined && error instanceof WalletError && error.code === 'unknown_transaction')
+      throw new ApiError(kindOf(error), error.code, error.message, { details: error.details, hint });
     const funded = [...channels.all()].find(
       ({ data: { funding } }) => funding !== undefined && displayTxid(funding.txid) === txid,
     );

@@ -41,15 +41,17 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
             <Warnings texts={[addressWarning]} />
           ) : (
             <>
-              <p>Send bitcoin to this address of the node's on-chain wallet.</p>
-              <button type="button" onClick={() => (chosen.value = isTaproot(address) ? 'p2wpkh' : 'p2tr')}>
-                {isTaproot(address) ? 'Use a native segwit address' : 'Use a Taproot address'}
-              </button>
+              <p>
+                Send bitcoin to this address of the node's on-chain wallet. It ends in <code>{address.slice(-8)}</code>.
+              </p>
               <Scannable scheme="bitcoin:" text={address} what="address" />
               <div role="status" class="asked">
                 <Arrivals client={client} address={address} otherwise="Waiting for a deposit" />
               </div>
               <DepositNote text={depositNote} />
+              <button type="button" onClick={() => (chosen.value = isTaproot(address) ? 'p2wpkh' : 'p2tr')}>
+                {isTaproot(address) ? 'Use a native segwit address' : 'Use a Taproot address'}
+              </button>
             </>
           )
         }
@@ -79,9 +81,7 @@ export function Arrivals(props: {
   return (
     <>
       {totalMsat(true) > 0n && <Badge tone="good">{satText(totalMsat(true))} have arrived on chain</Badge>}
-      {totalMsat(false) > 0n && (
-        <Badge tone="busy">{satText(totalMsat(false))} are unconfirmed, and can still be replaced</Badge>
-      )}
+      {totalMsat(false) > 0n && <Badge tone="busy">{satText(totalMsat(false))} are unconfirmed</Badge>}
     </>
   );
 }

@@ -45,7 +45,12 @@ function feedOf(all: LiveChannel[] = [], database = openDatabase({ path: ':memor
   const entries: string[] = [];
   const parts = {
     database,
-    wallet: { rewindTo: vi.fn(), handleChainEvent: vi.fn(), reports: { movementsAt: () => [...movements] } },
+    wallet: {
+      rewindTo: vi.fn(),
+      handleChainEvent: vi.fn(),
+      deposits: { blockConnected: vi.fn() },
+      reports: { movementsAt: () => [...movements] },
+    },
     slots: { outsideCoins: { handleChainEvent: vi.fn() } },
     moneyFeed: {
       add: (entry: () => { type: string; subject: Uint8Array }) =>

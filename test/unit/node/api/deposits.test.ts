@@ -6,7 +6,7 @@ import { MAX_DEPOSIT_OUTPUTS } from '../../../../src/bitcoin/wallet/deposits.ts'
 import { ungrouped } from '../../../../src/common/amounts.ts';
 import { Mesh, type MeshOptions } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
-import { paymentFrom, SENDER_SCRIPT, sent } from '../../../harness/chain/sender.ts';
+import { packageFeerate, paymentFrom, SENDER_SCRIPT, sent } from '../../../harness/chain/sender.ts';
 
 /** The wallet of `owner` is empty. */
 async function setUp({ numCoins = 1, ...options }: Partial<MeshOptions> & { numCoins?: number } = {}) {
@@ -185,7 +185,11 @@ describe('an unconfirmed deposit', () => {
     const dust = { script, amountSat: 294n };
     await sent(
       mesh.chain.rpc,
-      paymentFrom(coins, Array(MAX_DEPOSIT_OUTPUTS).fill(dust), { index: 101, feeSat: 20_000n }),
+      paymentFrom(
+        coins,
+        Array.from({ length: MAX_DEPOSIT_OUTPUTS }, () => dust),
+        { index: 101, feeSat: 20_000n },
+      ),
     );
     for (let index = 1; index <= 100; index++)
       for (let [parent, depth] = [coins, 0]; depth < 20; depth++)
@@ -251,25 +255,19 @@ describe('advice that asks for a deposit', () => {
 });
 
 describe('bumpfee of a deposit', () => {
-  const feerateOf = async ({ mesh }: { mesh: Mesh }, txid: string) => {
-    const { fees, ancestorsize } = (await mesh.chain.rpc.call('getmempoolentry', [txid])) as any;
-    return (fees.ancestor * 1e8 * 250) / ancestorsize;
-  };
-
   it.each([
     ['p2wpkh', 2],
     ['p2tr', 2],
     ['p2wpkh', 3],
   ] as const)('raises a %s deposit of version %i with its ancestor, and again by RBF', async (type, version) => {
-    const world = await setUp();
-    const { mesh, owner, api, coins, send, bump, later, onchain, listed, events } = world;
+    const { mesh, owner, api, coins, send, bump, later, onchain, listed, events } = await setUp();
     const parent = version === 3 ? coins : await send(paymentFrom(coins, []));
     const { script } = owner.node.wallet.newAddress(type);
     const txid = (await send(paymentFrom(parent, [{ script, amountSat: 900_000n }], { version }))).getId();
     const estimate = await api().estimatefee({ action: 'bumpfee', txid, feeratePerKw: 5_000 });
     const first = await bump(txid.slice(0, 8), 5_000);
     expect(first).toMatchObject({ kind: 'child', bumpedTxid: txid, feeSat: estimate.feeSat });
-    expect(await feerateOf(world, first.txid)).toSatisfy((feerate: number) => feerate > 4_980 && feerate < 5_050);
+    expect(await packageFeerate(mesh.chain.rpc, first.txid)).toBeCloseTo(20, 0);
     const second = await bump(first.txid, 10_000);
     expect(second).toMatchObject({ kind: 'replacement', bumpedTxid: first.txid });
     await later();
@@ -299,7 +297,7 @@ describe('bumpfee of a deposit', () => {
     await mesh.mine(1);
     const txid = (await deposit(9_000n, { index: 1 })).getId();
     expect(ungrouped((await failure(api().bumpfee({ txid, feeratePerKw: 5_000 }))).message)).toMatch(
-      /^CPFP would cost \d+ sat, too much for a deposit of 9000 sat/,
+      /^CPFP would cost \d+ sat, and may take at most half of the deposit of 9000 sat/,
     );
   });
 

@@ -43,11 +43,15 @@ it('names the height at which the reserve of a closed channel is free', async ()
   await mesh.outcome(api.close({ channel: bob.nodeId }));
   await mesh.runFor(1_000);
   await mesh.mine(1);
-  await withdraw({ all: true });
+  const sent = await withdraw({ all: true });
+  expect([sent.unspendable, sent.reserveWarning]).toMatchObject([
+    [{ cause: 'reserve_closed', amountSat: 10_000n }],
+    undefined,
+  ]);
   await mesh.mine(1);
   const { untilHeight } = (await causes()).reserve_closed!;
   expect(await hint({ all: true })).toMatch(
-    new RegExp(`^wait: 10000 sat is the fee reserve of a closed channel, .* at height ${untilHeight}\\)$`),
+    new RegExp(`^wait: 10000 sat is the fee reserve of a closed channel, .* at height ${untilHeight}$`),
   );
   await mesh.mine(untilHeight! - mesh.chain.height - 1);
   expect(await hint({ all: true })).toContain('1 block from now');
@@ -63,8 +67,8 @@ it('names the delay of a force close', async () => {
   await mesh.runFor(1_000);
   await mesh.mine(1);
   const { closing, reserve_closed: reserve } = await causes();
-  const [{ outputs }] = (await api.pending({})).channels as [any];
-  expect(closing!.untilHeight).toBe(outputs.find(({ kind }: any) => kind === 'to_local').untilHeight);
+  const { outputs } = (await api.pending({})).channels[0]!;
+  expect(closing!.untilHeight).toBe(outputs.find(({ kind }) => kind === 'to_local')!.untilHeight);
   expect(reserve!.untilHeight).toBe(closing!.untilHeight! + alice.node.options.channelPolicy.irrevocableDepth);
   expect(await hint({ amountSat: 900_000n })).toContain(ungrouped(closing!.text));
 });

@@ -58,7 +58,7 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
       return {
         stage: 'Deposit',
         title: 'wait for the deposit',
-        text: 'Your deposit is on its way. It can fund a channel once it has enough confirmations.',
+        text: `Your deposit is on its way. It can fund a channel once it ${onchain.unconfirmedSat === '0' ? 'has 100 confirmations' : 'confirms'}.`,
       };
     const note = onchain.depositNote === undefined ? '' : ` Note: ${onchain.depositNote}.`;
     if (onchain.hasSigner)
