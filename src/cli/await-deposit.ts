@@ -9,11 +9,13 @@ import { estimateOf, type FeeQuestion } from './estimate.ts';
  * then, for example because the deposit was dropped, the command itself says so.
  */
 export async function awaitDeposit({ client, progress, note }: Call<unknown>, question: FeeQuestion): Promise<void> {
-  const awaitedFor = (): Promise<string | undefined> =>
+  const awaitedFor = (before?: string): Promise<string | undefined> =>
     estimateOf(client, question).then(
       () => undefined,
       (error: unknown) => {
         if (!(error instanceof ApiError)) throw error;
+        // bitcoind may be restarting.
+        if (error.kind === 'unavailable') return before;
         if (error.details.problem === 'unconfirmed') return error.message;
         return error.details.awaitsDeposit === true ? causesOf(error) : undefined;
       },
@@ -25,7 +27,7 @@ export async function awaitDeposit({ client, progress, note }: Call<unknown>, qu
     note(`Waiting for a deposit: ${harmless(reason)}.\nIf you stop this command while it waits, it opens nothing.\n`);
     progress.show('waiting for the deposit to confirm …');
     do await events.next();
-    while ((await awaitedFor()) !== undefined);
+    while ((await awaitedFor(reason)) !== undefined);
     progress.clear();
     note('The wait is over.\n');
   } finally {

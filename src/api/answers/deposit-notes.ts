@@ -1,4 +1,5 @@
 /** Tells the owner about unconfirmed deposits, or that the node cannot see them. */
+import type { Sat } from '../../../protocols/units.ts';
 import { largestFirst } from '../../bitcoin/wallet/coin-selection.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { ApiNode } from '../core-parts.ts';
@@ -11,8 +12,11 @@ export const depositMark = ({ depositWatch }: Pick<Parts, 'depositWatch'>): { de
   depositWatch.seesMempool ? {} : { depositNote: ONLY_CONFIRMED };
 
 /** Describes the unconfirmed deposits, if there are any. */
-export function depositsText({ wallet: { deposits }, remoteSigner }: Parts): string | undefined {
-  const all = deposits.all().filter(({ isCpfp }) => !isCpfp);
+export function depositsText(
+  { wallet: { deposits }, remoteSigner }: Parts,
+  totalSat: Sat = deposits.totalSat(),
+): string | undefined {
+  const all = deposits.all().filter((each) => deposits.bumpedBy(each) === undefined);
   const [largest] = largestFirst(all);
   if (largest === undefined) return undefined;
   const [what, which] =
@@ -20,7 +24,7 @@ export function depositsText({ wallet: { deposits }, remoteSigner }: Parts): str
       ? ['an unconfirmed deposit, and counts once it confirms', 'it']
       : [`in ${all.length} unconfirmed deposits, and counts once they confirm`, 'the largest'];
   const bump = remoteSigner === undefined ? `; \`runnel bumpfee ${largest.txid.slice(0, 8)}\` speeds ${which} up` : '';
-  return `${formatSat(deposits.totalSat())} is ${what}${bump}`;
+  return `${formatSat(totalSat)} is ${what}${bump}`;
 }
 
 /** Completes advice that asks for a deposit, so that the owner does not send the funds twice. */

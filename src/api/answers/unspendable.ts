@@ -2,7 +2,8 @@ import { isPendingClose } from '../../../machines/channel/lifecycle.ts';
 /** Explains why funds cannot be spent on chain, and when that ends. `balance` and every error about funds use it. */
 import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
 import { minOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
-import { economicalUtxos, sumOf } from '../../bitcoin/wallet/coin-selection.ts';
+import { economicalUtxos, feeFor, INPUT_WEIGHT, sumOf } from '../../bitcoin/wallet/coin-selection.ts';
+import type { DepositOutput } from '../../bitcoin/wallet/deposits.ts';
 import type { UtxoHold } from '../../bitcoin/wallet/held-utxos.ts';
 import { MAX_UNCONFIRMED_CHAIN } from '../../bitcoin/wallet/utxo-set.ts';
 import { formatSat } from '../../common/amounts.ts';
@@ -35,12 +36,24 @@ const TEXTS: Readonly<Record<Exclude<Cause, 'deposit'>, string>> = {
   closing: 'is in channels that are closing, as `runnel pending` shows',
 };
 
-/** These causes stay until the owner acts, or their funds may go elsewhere. */
-const LASTING: ReadonlySet<Cause> = new Set(['frozen', 'uneconomical', 'reserve', 'reserved', 'closing']);
+/** These causes stay until the owner acts, or their funds are on their way out. */
+const LASTING: ReadonlySet<Cause> = new Set(['frozen', 'uneconomical', 'reserve', 'reserved']);
 
-/** Returns how much of these funds becomes spendable by waiting. */
-export const comingSat = (funds: readonly Unspendable[]): Sat =>
-  sumOf(funds.filter(({ cause }) => !LASTING.has(cause)));
+/** Returns what a transaction at this feerate gains from these funds by waiting. A deposit pays for its own inputs. */
+export function comingSat(node: ApiNode, funds: readonly Unspendable[], feeratePerKw: number = 0): Sat {
+  const inputsSat = feeFor(INPUT_WEIGHT, feeratePerKw) * BigInt(worthyDeposits(node, feeratePerKw).length);
+  const coming = funds.filter(({ cause }) => !LASTING.has(cause) && (cause !== 'closing' || closesToWallet(node)));
+  return sumOf(coming) - (coming.some(({ cause }) => cause === 'deposit') ? inputsSat : 0n);
+}
+
+const worthyDeposits = ({ wallet }: ApiNode, feeratePerKw: number): DepositOutput[] =>
+  wallet.deposits.unspent().filter(({ amountSat }) => amountSat > feeFor(INPUT_WEIGHT, feeratePerKw));
+
+const closesToWallet = ({ wallet, channels }: ApiNode): boolean =>
+  !wallet.cold.isSet &&
+  [...channels.all()].every(
+    ({ lifecycle, data }) => !isPendingClose(lifecycle) || wallet.owns(data.localShutdownScript),
+  );
 
 /**
  * Each satoshi of the wallet is either spendable, or in exactly one entry. The largest entry comes first. Without a
@@ -52,6 +65,7 @@ export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendab
   const heldSat = (hold: UtxoHold | 'none'): Sat => sumOf(held.get(hold) ?? []);
   const dual = awaitedSums(channels, wallet);
   const economicalSat = sumOf(economicalUtxos(held.get('none') ?? [], feeratePerKw));
+  const depositSat = sumOf(worthyDeposits(node, feeratePerKw));
   // The part of the reserve that stays longest takes the funds first.
   let spendableSat = economicalSat;
   const keep = (neededSat: Sat): Sat => {
@@ -61,7 +75,7 @@ export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendab
   };
   const { openSat, closedSat, htlcsSat } = reserve.parts();
   const amounts: Record<Cause, Sat> = {
-    deposit: wallet.deposits.totalSat(),
+    deposit: depositSat,
     change: heldSat('change'),
     long_chain: heldSat('long_chain'),
     zero_conf: heldSat('zero_conf'),
@@ -71,7 +85,7 @@ export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendab
     replaced_sweep: heldSat('replaced_sweep'),
     immature: heldSat('immature'),
     frozen: heldSat('frozen'),
-    uneconomical: heldSat('none') - economicalSat,
+    uneconomical: heldSat('none') - economicalSat + wallet.deposits.totalSat() - depositSat,
     reserve: keep(openSat),
     reserve_closed: keep(closedSat),
     reserve_htlcs: keep(htlcsSat),
@@ -86,7 +100,8 @@ export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendab
     .filter(([, amountSat]) => amountSat > 0n)
     .sort(([, a], [, b]) => Number(b - a))
     .map(([cause, amountSat]): Unspendable => {
-      const text = cause === 'deposit' ? (depositsText(node) ?? '') : `${formatSat(amountSat)} ${TEXTS[cause]}`;
+      const text =
+        cause === 'deposit' ? (depositsText(node, amountSat) ?? '') : `${formatSat(amountSat)} ${TEXTS[cause]}`;
       const untilHeight = heights[cause];
       if (untilHeight === undefined || untilHeight <= height) return { cause, amountSat, text };
       const when = `${blocks(untilHeight - height)} from now, at height ${untilHeight}`;

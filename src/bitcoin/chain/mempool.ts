@@ -20,20 +20,21 @@ const INTERVAL_MS_PER_TXID = 0.1;
 const INTERVAL_PER_LISTING = 20;
 /** One response that was slow by accident must not stop the watch for long. */
 const MAX_SLOW_INTERVAL_MS = 120_000;
+/** bitcoind logs a warning for each forbidden call. */
+const FORBIDDEN_PAUSE_MS = 600_000;
 /** So many standard transactions fit in one response, even if all have the maximum size. */
 const BATCH = 50;
 
 export interface MempoolListener {
   /** Tells whether a transaction with an output to this script is wanted. */
   wants(script: Uint8Array): boolean;
-  onFound(transactions: readonly Transaction[]): void;
   /**
-   * Called after each list of the mempool, and after `onFound` for the transactions that were new in that list.
-   * Resolves with false if the listener needs another list, even of an unchanged mempool.
+   * Called for each batch of wanted transactions, and once without any after each list of the mempool. Resolves with
+   * false if the listener cannot take the news yet. The news then comes again after the next list.
    */
-  onListed(isListed: (txid: DisplayTxid) => boolean): Promise<boolean>;
-  /** The watch goes on after an error, unless `isFinal`. */
-  onError(error: unknown, isFinal: boolean): void;
+  onNews(found: readonly Transaction[], isListed: (txid: DisplayTxid) => boolean): Promise<boolean>;
+  /** If bitcoind forbids a call, the watch pauses, and then finds all transactions anew. */
+  onError(error: unknown): void;
 }
 
 export interface FeeAndWeight {
@@ -78,7 +79,7 @@ export class Mempool {
   async watch(listener: MempoolListener, signal: AbortSignal): Promise<void> {
     const { rpc, clock, pollIntervalMs, nextChange } = this.#options;
     const minMs = Math.max(MIN_INTERVAL_MS, pollIntervalMs);
-    const list = new TxidList();
+    let list = new TxidList();
     /** The newest txids are at the end, so that a new deposit does not wait for the backlog after a start. */
     let unread: DisplayTxid[] = [];
     while (!signal.aborted) {
@@ -94,18 +95,21 @@ export class Mempool {
         unread = unread.concat(added);
         // The oldest are dropped only if fetching fails for so long that the mempool turns over.
         unread.splice(0, unread.length - 2 * list.size);
+        const isListed = remembering((txid) => list.has(txid));
+        const tell = async (found: Transaction[]): Promise<boolean> =>
+          !signal.aborted && listener.onNews(found, isListed);
         while (unread.length > 0 && clock.now() < dueMs && !signal.aborted) {
           const found = await this.#wanted(unread.slice(-BATCH), listener);
+          if (found.length > 0 && !(await tell(found))) break;
           unread.splice(-BATCH);
-          if (found.length > 0 && !signal.aborted) listener.onFound(found);
         }
-        if (signal.aborted || !(await listener.onListed((txid) => list.has(txid)))) changed = undefined;
+        if (!(await tell([]))) changed = undefined;
       } catch (error) {
         if (signal.aborted) return;
-        const isFinal = error instanceof ChainForbiddenError;
-        listener.onError(error, isFinal);
-        if (isFinal) return;
-        [dueMs, changed] = [Math.max(dueMs, clock.now() + minMs), undefined];
+        listener.onError(error);
+        const isForbidden = error instanceof ChainForbiddenError;
+        if (isForbidden) [list, unread] = [new TxidList(), []];
+        [dueMs, changed] = [Math.max(dueMs, clock.now() + (isForbidden ? FORBIDDEN_PAUSE_MS : minMs)), undefined];
       }
       await sleep(clock, Math.max(0, dueMs - clock.now()), signal);
       if (unread.length === 0) await changed;
@@ -124,4 +128,9 @@ export class Mempool {
 
 async function listOf(rpc: ChainRpc): Promise<readonly Uint8Array[]> {
   return rpc.callUnparsed?.('getrawmempool') ?? [fromString(JSON.stringify(await rpc.call('getrawmempool')))];
+}
+
+function remembering(test: (txid: DisplayTxid) => boolean): (txid: DisplayTxid) => boolean {
+  const results = new Map<DisplayTxid, boolean>();
+  return (txid) => results.get(txid) ?? results.set(txid, test(txid)).get(txid) === true;
 }

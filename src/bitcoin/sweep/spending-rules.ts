@@ -75,7 +75,7 @@ export function checkKeptFunds(
   const sparesOthers = mayUseSmallUtxos && othersSat <= leftSat;
   if (sparesOthers && keptSat <= leftAt(spending.feeratePerKw)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
-  throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
+  throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat, isForFee: true });
 }
 
 /** Returns what a sweep with this fee must leave for other channels, and for the later claims of its own channel. */

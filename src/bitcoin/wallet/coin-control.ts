@@ -82,7 +82,8 @@ export class CoinControl {
       const utxo = unspent.get(text);
       if (utxo?.reference !== undefined) throw refusal(outpoint, 'reserved');
       if (utxo !== undefined) return utxo;
-      if (this.#deposits.unspent().some((each) => outpointText(each) === text)) throw refusal(outpoint, 'unconfirmed');
+      if (this.#deposits.get(outpoint.txid)?.outputs.some((each) => outpointText(each) === text) === true)
+        throw refusal(outpoint, 'unconfirmed');
       if (this.#store.output(outpoint) === undefined) throw refusal(outpoint, 'unknown');
       throw refusal(outpoint, this.#store.transaction(outpoint.txid)?.conflicted === true ? 'replaced' : 'spent');
     });

@@ -116,6 +116,12 @@ export class DepositBumps {
     }
   }
 
+  /** Forgets a CPFP transaction that has left the mempool. It would be a useless fee if the deposit confirms after all. */
+  forget(cpfp: Transaction): void {
+    const [input] = outpointsSpentBy(cpfp);
+    if (input !== undefined && this.get(input)?.getId() === cpfp.getId()) this.set(input, undefined);
+  }
+
   /** Returns the outputs of confirmed deposits that still have a CPFP transaction here. */
   ofConfirmed(): Outpoint[] {
     const sql = `SELECT b.deposit_txid AS txid, b.output_index AS outputIndex FROM wallet_deposit_bumps b

@@ -163,6 +163,6 @@ function insufficientFunds(shortage: Shortage, utxos: readonly Utxo[]): WalletEr
   return new WalletError(
     'insufficient_funds',
     `the fee needs ${formatSat(neededSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`,
-    { neededSat, availableSat },
+    { neededSat, availableSat, isForFee: true },
   );
 }

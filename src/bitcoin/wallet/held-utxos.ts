@@ -1,6 +1,6 @@
 /** Names the reason why coin selection leaves out a UTXO. */
-import type { Utxo } from './records.ts';
-import { outpointText } from './records.ts';
+import { once } from '../../../protocols/once.ts';
+import { outpointText, type Utxo } from './records.ts';
 import type { UnconfirmedChangeRule } from './unconfirmed-change-rule.ts';
 import type { UtxoSet } from './utxo-set.ts';
 
@@ -16,13 +16,14 @@ export type UtxoHold =
 
 /** Groups all UTXOs of the wallet. Those that every transaction may spend are under `none`. */
 export function utxosByHold(utxos: UtxoSet, rule: UnconfirmedChangeRule): Map<UtxoHold | 'none', Utxo[]> {
-  const among = (list: readonly Utxo[]): ((utxo: Utxo) => boolean) => {
-    const keys = new Set(list.map(outpointText));
-    return (utxo) => keys.has(outpointText(utxo));
+  // Each list reads all UTXOs, and most wallets need only the first.
+  const among = (list: () => readonly Utxo[]): ((utxo: Utxo) => boolean) => {
+    const keys = once(() => new Set(list().map(outpointText)));
+    return (utxo) => keys().has(outpointText(utxo));
   };
-  const [isSpendable, isMature] = [among(utxos.spendable()), among(utxos.confirmed())];
-  const [isSpendableChange, isChange] = [among(rule.spendableChange(false)), among(utxos.ownChange())];
-  const isInLongChain = among(utxos.ownChange(Infinity));
+  const [isSpendable, isMature] = [among(() => utxos.spendable()), among(() => utxos.confirmed())];
+  const [isSpendableChange, isChange] = [among(() => rule.spendableChange(false)), among(() => utxos.ownChange())];
+  const isInLongChain = among(() => utxos.ownChange(Infinity));
   return Map.groupBy(utxos.all(), (utxo): UtxoHold | 'none' => {
     if (isSpendable(utxo)) return 'none';
     if (utxo.isFrozen) return 'frozen';

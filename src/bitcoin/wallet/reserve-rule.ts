@@ -200,7 +200,7 @@ export class ReserveRule {
     const leftSat = this.worthSat([...left, { amountSat: changeSat }], keptFunds(this.enforcement()).singlesSat);
     if (leftSat >= reserveSat) return;
     const message = `this fee would leave ${formatSat(leftSat)} of the ${formatSat(reserveSat)} that the HTLCs in flight may need for their claims: choose a lower feerate, deposit more, or wait until the HTLCs are resolved`;
-    throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
+    throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n, isForFee: true });
   }
 
   /** Returns the fee reserve, and how much of it the confirmed UTXOs hold. */

@@ -1,5 +1,6 @@
 /** Judges a running node by what its API shows. Alarms come before these findings: see `alarmFindings`. */
 import { isIP } from 'node:net';
+import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
@@ -166,7 +167,8 @@ export function checkLiquidity(
     if (buying !== undefined) return ok(`the node has no channel yet, and ${buying}`);
     if (numChannels.opening > 0) return warning(message, 'wait for the pending channel: see `runnel pending`');
     if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
-    if (onchain.unconfirmedSat > 0n) return warning(message, 'wait until your deposit confirms, then `runnel open`');
+    if (onchain.unconfirmedSat >= defaultPolicy.minFundingSatoshis)
+      return warning(message, 'wait until your deposit confirms, then `runnel open`');
     return warning(message, `${sendFunds(onchain)}, and open one with \`runnel open\`; to be paid, ${toBePaid}`);
   }
   const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);

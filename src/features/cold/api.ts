@@ -6,6 +6,7 @@ import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf } from '../../../protocols/units.ts';
 import { openRequests } from '../../api/answers/channels/open-api.ts';
+import { withDeposits } from '../../api/answers/deposit-notes.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
@@ -140,13 +141,14 @@ const toSign = (node: Node, funding: OutsideFunding): Output<'psbtShow'> => ({
 });
 
 /** The funding transaction may bring the fee reserve along, in a further output. */
-function reserveWarningOf({ wallet }: Node, { psbt }: OutsideFunding): { reserveWarning?: string } {
+function reserveWarningOf(node: Node, { psbt }: OutsideFunding): { reserveWarning?: string } {
+  const { wallet } = node;
   const broughtSat = sumOf(psbt.transaction.outs.filter(({ script }) => wallet.owns(script)).map(({ value }) => value));
   const { neededSat, availableSat } = wallet.feeReserve();
   const shortage = feeReserveWarning({ neededSat, availableSat: availableSat + broughtSat });
   return shortage === undefined
     ? {}
-    : { reserveWarning: `${shortage}: send funds to an address of \`runnel newaddress\`` };
+    : { reserveWarning: withDeposits(node, `${shortage}: send funds to an address of \`runnel newaddress\``) };
 }
 
 /**

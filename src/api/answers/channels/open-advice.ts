@@ -1,7 +1,7 @@
 /** Says what would have made a failed opening work. A channel's own reason is stored, so the advice goes into the hint. */
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { maxOf, minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
-import { feeFor, transactionWeight } from '../../../bitcoin/wallet/coin-selection.ts';
+import { feeFor, INPUT_WEIGHT, transactionWeight } from '../../../bitcoin/wallet/coin-selection.ts';
 import { WalletError } from '../../../bitcoin/wallet/errors.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import { OpenError, type OpenRequest } from '../../../lightning/channels/opening/channel-opener.ts';
@@ -56,11 +56,16 @@ export function checkDepositAwaited(
   if (node.wallet.deposits.totalSat() === 0n) return;
   const totalSat = givenSat ?? node.options.channelPolicy.minFundingSatoshis;
   const advice = fundingAdvice(node, { totalSat, numChannels, feeratePerKw, needsChange: false });
-  if (advice?.details.awaitsDeposit === true)
-    throw new ApiError('refused', 'insufficient_funds', 'the wallet cannot fund the channel yet', advice);
+  if (advice?.details.awaitsDeposit !== true) return;
+  try {
+    const amountsSat = Array<Sat>(numChannels).fill(totalSat / BigInt(numChannels));
+    fundingFeeSat(node, amountsSat, { feeratePerKw, needsChange: false, choice: undefined });
+  } catch (error) {
+    throw error instanceof WalletError ? withHint(error, advice.hint, advice.details) : error;
+  }
 }
 
-const withHint = (error: OpenError, hint: string, details?: Record<string, unknown>): ApiError =>
+const withHint = (error: RunnelError, hint: string, details?: Record<string, unknown>): ApiError =>
   new ApiError(kindOf(error), error.code, error.message, { details: { ...error.details, ...details }, hint });
 
 function choiceAdvice(node: ApiNode, requests: readonly OpenRequest[]): string | undefined {
@@ -103,26 +108,30 @@ function shortfall(node: ApiNode, { totalSat, numChannels, feeratePerKw }: Wante
     ({ cause }) => cause !== 'reserve' && (cause !== 'change' || largestSat === 0n),
   );
   const nowSat = largestSat > 0n ? largestSat : minOf(wallet.balance().confirmedSat - reserveSat, 0n);
-  // Each deposit is one more input, and the change that holds the reserve counts less the fee for spending it.
-  const numDeposits = wallet.deposits.unspent().length;
-  const inputs = 1 + numDeposits + (largestSat > 0n ? 0 : wallet.listUnspent().length);
+  // The deposit is one more input, and the change that holds the reserve counts less the fee for spending it.
+  const inputs = 1 + (largestSat > 0n ? 0 : wallet.listUnspent().length);
   const lengths = Array<number>(numChannels + 1).fill(FUNDING_SCRIPT.length);
   const feeSat =
     feeFor(transactionWeight(inputs, lengths), feeratePerKw) + feeFor(transactionWeight(1, []), reserve.feeratePerKw);
-  const missingSat = totalSat + feeSat - nowSat - comingSat(causes);
+  const missingSat = totalSat + feeSat - nowSat - comingSat(node, causes, feeratePerKw);
+  /** Without a further deposit, the transaction has one input less. */
+  const isEnough = (funds: typeof causes): boolean =>
+    comingSat(node, funds, feeratePerKw) > 0n &&
+    comingSat(node, funds, feeratePerKw) + feeFor(INPUT_WEIGHT, feeratePerKw) >= totalSat + feeSat - nowSat;
   const smaller =
     largestSat < count * minFundingSatoshis
       ? ''
       : `open at most ${formatSat(minOf(largestSat, count * maxFundingSatoshis))}${count > 1n ? ' in total' : ''}, or `;
   const texts = causes.map(({ text }) => text);
-  const awaitsDeposit = missingSat <= 0n && numDeposits > 0;
-  const hint =
-    missingSat > 0n
-      ? depositHint(node, `${formatSat(missingSat)} more`, [
-          `the wallet also keeps ${formatSat(reserveSat)} for closing fees`,
-          ...texts,
-        ])
-      : `${awaitsDeposit ? 'use `runnel open --wait`' : 'wait'}: ${texts.join('; ')}`;
+  const awaitsDeposit =
+    causes.some(({ cause }) => cause === 'deposit') &&
+    isEnough(causes.filter(({ cause }) => cause === 'deposit' || cause === 'change'));
+  const hint = !isEnough(causes)
+    ? depositHint(node, `${formatSat(missingSat)} more`, [
+        `the wallet also keeps ${formatSat(reserveSat)} for closing fees`,
+        ...texts,
+      ])
+    : `${awaitsDeposit ? 'use `runnel open --wait`' : 'wait'}: ${texts.join('; ')}`;
   return { hint: smaller + hint, details: { ...fundsDetails(causes), ...(awaitsDeposit && { awaitsDeposit }) } };
 }
 

@@ -50,11 +50,18 @@ export function largestChannel(
 ): { readonly amountSat: Sat; readonly choice: UtxoChoice | undefined } {
   const { wallet, reserve, peers, options } = node;
   const { minFundingSatoshis, maxFundingSatoshis } = options.channelPolicy;
-  const { transaction, outputIndexes } = reserve.withNewChannels(1, () =>
-    wallet.dryRun(() =>
-      wallet.fundAll(FUNDING_SCRIPT, { reference: 'open plan', isInteractive: mayBeInteractive(node, 1), ...terms }),
-    ),
-  );
+  // The hint of an error must know that the smallest channel, and its fee reserve, need more than a dust limit.
+  const neededSat = minFundingSatoshis + reserve.withNewChannels(1, () => reserve.neededSat()) - reserve.neededSat();
+  const wanted = { neededSat, ...(terms.choice && { isChosen: true }) };
+  const { transaction, outputIndexes } = reserve.withNewChannels(1, () => {
+    try {
+      const request = { reference: 'open plan', isInteractive: mayBeInteractive(node, 1), ...terms };
+      return wallet.dryRun(() => wallet.fundAll(FUNDING_SCRIPT, request));
+    } catch (error) {
+      if (!(error instanceof WalletError)) throw error;
+      throw new WalletError(error.code, error.message, { ...error.details, wantedSat: neededSat });
+    }
+  });
   const mayBeDualFunded = nodeId !== undefined && peers.canFundTogether(nodeId);
   const marginSat = mayBeDualFunded ? feeFor(openingWeight(false), terms.feeratePerKw) : 0n;
   const amountSat = (transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n) - marginSat;
@@ -62,7 +69,7 @@ export function largestChannel(
     const message =
       `only ${formatSat(amountSat)} is left after the fee and the fee reserve, and the smallest channel has ` +
       `${formatSat(minFundingSatoshis)} (channel.min_funding_sat)`;
-    throw new WalletError('insufficient_funds', message, { sendableSat: amountSat, neededSat: minFundingSatoshis });
+    throw new WalletError('insufficient_funds', message, { sendableSat: amountSat, ...wanted });
   }
   const mayBeLarge =
     nodeId === undefined || hasNegotiated({ features: peers.channelFeatures(nodeId) }, 'option_support_large_channel');

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
+import { ChainRpcError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { Mempool } from '../../../../src/bitcoin/chain/mempool.ts';
 import { TxidList } from '../../../../src/bitcoin/chain/txid-list.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
@@ -36,9 +36,10 @@ function watching(txids: string[], listingMs = 0) {
     await after(100);
     if (seen.isDown) throw new ChainUnavailableError('down');
     seen.fetched.push(txid);
+    if (txid === txidOf(7)) throw new ChainRpcError(-5, 'No such mempool transaction');
     return '02000000000000000000';
   };
-  const listener = { wants: () => false, onFound() {}, onListed: async () => true, onError() {} };
+  const listener = { wants: () => false, onNews: async () => true, onError() {} };
   void new Mempool({ rpc: { call }, clock, pollIntervalMs: 1_000 }).watch(listener, new AbortController().signal);
   return { clock, seen };
 }
@@ -47,6 +48,12 @@ it('lists less often on a slow connection', async () => {
   const { clock, seen } = watching([], 1_000);
   await clock.run({ untilMs: clock.now() + 50_000 });
   expect(seen.listedAtMs).toEqual([0, 20_000, 40_000]);
+});
+
+it('lists a long mempool less often', async () => {
+  const { clock, seen } = watching(Array.from({ length: 30_000 }, (_, number) => txidOf(number)));
+  await clock.run({ untilMs: 4_000 });
+  expect(seen.listedAtMs.map((atMs) => Math.floor(atMs / 1_000))).toEqual([0, 3]);
 });
 
 it('fetches each transaction once, new ones before the backlog, and loses none to an outage', async () => {

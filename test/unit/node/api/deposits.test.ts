@@ -1,12 +1,15 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hintOf } from '../../../../src/api/errors.ts';
+import { heardBy } from '../../../../src/api/events.ts';
+import type { Token } from '../../../../src/api/tokens/token.ts';
 import { ChainForbiddenError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
-import { MAX_DEPOSIT_OUTPUTS } from '../../../../src/bitcoin/wallet/deposits.ts';
+import { Deposits, MAX_DEPOSIT_BYTES, MAX_DEPOSIT_OUTPUTS } from '../../../../src/bitcoin/wallet/deposits.ts';
 import { ungrouped } from '../../../../src/common/amounts.ts';
 import { Mesh, type MeshOptions } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { packageFeerate, paymentFrom, SENDER_SCRIPT, sent } from '../../../harness/chain/sender.ts';
+import { signerLine } from '../../../harness/signer/line.ts';
 
 /** The wallet of `owner` is empty. */
 async function setUp({ numCoins = 1, ...options }: Partial<MeshOptions> & { numCoins?: number } = {}) {
@@ -35,11 +38,14 @@ async function setUp({ numCoins = 1, ...options }: Partial<MeshOptions> & { numC
   const listed = async () => (await mesh.outcome(api().transactions({}))).transactions;
   const failure = (call: Promise<unknown>) =>
     mesh.outcome(
-      call.then(expect.unreachable, (error) => ({
-        ...error,
-        message: error.message,
-        hint: ungrouped(hintOf(error) ?? ''),
-      })),
+      call.then(
+        () => expect.unreachable(),
+        (error) => ({
+          ...error,
+          message: error.message,
+          hint: ungrouped(hintOf(error) ?? ''),
+        }),
+      ),
     );
   const bump = (txid: string, feeratePerKw: number) => mesh.outcome(api().bumpfee({ txid, feeratePerKw }));
   return { mesh, owner, bob, api, coins, script, events, later, send, deposit, onchain, listed, failure, bump };
@@ -155,6 +161,45 @@ describe('an unconfirmed deposit', () => {
     await later();
     expect(mesh.chain.embedded.mempool.size).toBe(2);
     expect([owner.node.wallet.deposits.all(), events.length]).toEqual([[], 2]);
+  });
+
+  it('cannot be labelled yet, and is in no list of the past', async () => {
+    const { mesh, api, deposit, failure } = await setUp();
+    const txid = (await deposit(900_000n)).getId();
+    expect((await failure(api().labeltx({ txid, label: 'rent' }))).hint).toContain('once it confirms');
+    expect((await mesh.outcome(api().transactions({ until: mesh.clock.now() - 1_000 }))).total).toBe(0);
+  });
+
+  it('is unknown to a token without the `read` permission', async () => {
+    const { mesh, owner, bob, api, deposit } = await setUp();
+    await mesh.outcome(nodeApi(bob.node).open({ nodeId: owner.nodeId, amountSat: 900_000n }));
+    await mesh.mine(6);
+    await deposit(50_000n);
+    const { id } = await api().createtoken({ name: 'shop', can: ['invoice'] });
+    const warningFor = async (caller?: Token) =>
+      (await mesh.outcome(api().invoice({ amountMsat: 800_000_000n }, caller))).reserveWarning;
+    expect([await warningFor(), await warningFor(owner.node.tokens.valid(id)), heardBy.deposit]).toEqual([
+      expect.stringContaining('unconfirmed deposit'),
+      expect.not.stringContaining('unconfirmed deposit'),
+      ['read'],
+    ]);
+  });
+
+  it('takes at most the stated memory', () => {
+    const deposits = new Deposits(
+      ({ length }) => length === 22,
+      () => false,
+    );
+    const large = Array.from({ length: 12 }, (_, index) => {
+      const transaction = new Transaction();
+      transaction.setWitness(transaction.addInput(new Uint8Array(32), index), [
+        new Uint8Array(MAX_DEPOSIT_BYTES / 10 - 100),
+      ]);
+      transaction.addOutput(new Uint8Array(22), 1_000n);
+      return transaction;
+    });
+    deposits.add(large);
+    expect(deposits.all()).toHaveLength(10);
   });
 
   it('comes first in the pages of the history, by cursor and by offset', async () => {
@@ -279,6 +324,27 @@ describe('bumpfee of a deposit', () => {
     await mesh.mine(1);
     expect([await listed(), (await onchain()).confirmedSat]).toMatchObject([shown, 900_000n - second.feeSat]);
     expect(events).toEqual(['unconfirmed 900000', 'confirmed 900000']);
+  });
+
+  it('pays for the deposit itself, even if its ancestor has paid more than enough', async () => {
+    const { coins, script, send, bump } = await setUp();
+    const parent = await send(paymentFrom(coins, [], { feeSat: 50_000n }));
+    const deposit = await send(paymentFrom(parent, [{ script, amountSat: 900_000n }]));
+    const { feeSat, rawTransaction } = await bump(deposit.getId(), 5_000);
+    expect(
+      Number(feeSat + 200n) / (deposit.virtualSize() + Transaction.fromHex(rawTransaction).virtualSize()),
+    ).toBeCloseTo(20, 0);
+  });
+
+  it('is refused with a validating signer, whose deposits are shown all the same', { tags: ['long'] }, async () => {
+    const { mesh, alice, bob } = await signerLine();
+    const address = bob.node.wallet.addressOf(bob.node.wallet.payoutScript());
+    const { txid } = await mesh.outcome(nodeApi(alice.node).withdraw({ address, amountSat: 50_000n }));
+    await mesh.runFor(5_000);
+    expect(bob.node.wallet.deposits.totalSat()).toBe(50_000n);
+    await expect(mesh.outcome(nodeApi(bob.node).bumpfee({ txid, feeratePerKw: 5_000 }))).rejects.toThrow(
+      'ask its sender',
+    );
   });
 
   it('names the lowest feerate that works', async () => {

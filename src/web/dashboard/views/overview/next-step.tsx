@@ -59,6 +59,7 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
         stage: 'Deposit',
         title: 'wait for the deposit',
         text: `Your deposit is on its way. It can fund a channel once it ${onchain.unconfirmedSat === '0' ? 'has 100 confirmations' : 'confirms'}.`,
+        action: onchain.hasSigner ? undefined : <Deposit client={client} />,
       };
     const note = onchain.depositNote === undefined ? '' : ` Note: ${onchain.depositNote}.`;
     if (onchain.hasSigner)
