@@ -55,7 +55,7 @@ export function obstacleIn(kind: ListKind, heading: string): string | undefined 
   const isObstacle = (word: string): boolean =>
     SCALE.test(word) || termIn(kind, word) !== undefined || isCurrency(word);
   // `(USDT)` is no currency that we know, and no sat either.
-  const code = /\(([A-Z]{3,4})\)/.exec(heading)?.[1]?.toLowerCase();
+  const code = kind.isStrict && /\(([A-Z]{3,4})\)/.exec(heading)?.[1]?.toLowerCase();
   return words.find((word) => isObstacle(word) || word === code) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
 }
 
@@ -66,7 +66,7 @@ interface Form {
   readonly hasThousands: boolean;
   /** The cell is from a file with semicolons. */
   readonly hasDecimalComma: boolean;
-  /** See `ListKind`. */
+  /** People chose a round amount, so that `1.50E+06` has lost no digits. */
   readonly isRound: boolean;
 }
 
@@ -102,7 +102,7 @@ function withoutExponent(number: string, isRound: boolean, satPlaces: number): s
       : `${digits.slice(0, point).padEnd(point, '0')}.${digits.slice(point)}`.replace(/\.0*$/, '');
   // More digits than two suggest that the spreadsheet has cut off the rest. So do the zeros of `1.00E+05`: they come
   // from a format that rounds, while programs write an exact number in its shortest form.
-  const hasAllDigits = digits.length >= point + satPlaces;
+  const hasAllDigits = digits.length >= point + (isRound && point > 0 ? 0 : satPlaces);
   const isShort = isRound ? digits.replace(/0+$/, '').length <= 2 : /^.[1-9]?$/.test(digits);
   if (hasAllDigits || isShort) return plain;
   throw new InvalidArgumentError(

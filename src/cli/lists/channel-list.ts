@@ -15,9 +15,9 @@ const CHANNELS: ListKind = {
   id: /0[23][0-9a-f]{64}/i,
   // An id is safer than an alias.
   headings: [/pub.?key|public.key|(?:node|peer).?id/i, /^(?:node|peer)s?$/i, /node|peer/i, /alias|name/i],
+  amounts: /amount|capacity|size|value|sat|btc/i,
   notes: /note|comment|remark|memo|description|label|reason|alias|name|date|contact|^(?:#|no\.?|nr\.?|id|row)$/i,
   terms: /^(?:push\w*|remote|inbound|fees?|feerate|private|public|unannounced)$/,
-  isRound: true,
 };
 
 /** Reads the words `<node id>=<amount>`, or the rows of a file. Throws `NotDoneError` that names the wrong word or line. */

@@ -4,7 +4,6 @@ import { currencyIn, looksLikeAmount, obstacleIn, onlyUnit, scaleIn, termIn, uni
 import type { ListKind } from './list-kind.ts';
 import { filledOf, type Row } from './rows.ts';
 
-const AMOUNT = /amount|capacity|size|value|sat|btc|^(?:bitcoins?|sum|total|payout)$/i;
 const UNIT = /^(?:units?|currency)$/i;
 export const TOTAL: RegExp = /^(?:(?:grand|sub)[ -]?)?(?:totals?|sum)(?: \(?\w+\)?)?:?$/i;
 
@@ -22,7 +21,8 @@ export const isData = (kind: ListKind, row: Row): boolean =>
 export function headingIndex(kind: ListKind, rows: readonly Row[]): number {
   const above = (isEnd: (row: Row) => boolean): readonly Row[] =>
     rows.slice(0, rows.some(isEnd) ? rows.findIndex(isEnd) : rows.length);
-  const isHeading = (row: Row): boolean => filledOf(row).length > 1 && row.cells.some((cell) => AMOUNT.test(cell));
+  const isHeading = (row: Row): boolean =>
+    filledOf(row).length > 1 && row.cells.some((cell) => kind.amounts.test(cell));
   // A title such as `Channels 2027` looks like data, unless the table below it has a separator.
   const separated = above((row) => kind.id.test(row.text) || (row.separator !== undefined && isData(kind, row)));
   const index = separated.findLastIndex((row) => row.separator !== undefined && isHeading(row));
@@ -35,7 +35,7 @@ export function headingIndex(kind: ListKind, rows: readonly Row[]): number {
 export function columnsOf(kind: ListKind, row: Row): Columns {
   const { cells: headings } = row;
   const filled = filledOf(row);
-  const matches = filled.filter((index) => AMOUNT.test(headings[index] ?? ''));
+  const matches = filled.filter((index) => kind.amounts.test(headings[index] ?? ''));
   // A heading such as `btc node` or `BTC address` names the payees.
   const amounts = matches.filter(
     (index) => matches.length === 1 || !/(?:node|peer|address|wallet)s?$/i.test(headings[index] ?? ''),
@@ -88,7 +88,7 @@ function guessedColumns(kind: ListKind, row: Row): Columns {
 function placed(kind: ListKind, columns: Columns, row: Row): Columns {
   const [first, second] = filledOf(row);
   const isPair = columns.headings.filter((heading) => heading !== '').length === 2;
-  if (!isPair && row.isJoined)
+  if (kind.isStrict && !isPair && row.isJoined)
     throw new InvalidArgumentError(
       `"${row.cells.at(-1)}" could be one amount or several columns. Write the amount without commas.`,
     );
@@ -121,7 +121,7 @@ export function entryOf(kind: ListKind, row: Row, given: Columns | undefined): E
     const unit = onlyUnit(cell);
     const hasUnit = given?.unit !== undefined || unitsIn(amount).length > 0;
     if (unit !== undefined) units.add(unit);
-    else if (UNIT.test(heading) || (!hasUnit && currencyIn(cell) === cell.toLowerCase()))
+    else if (UNIT.test(heading) || (kind.isStrict && !hasUnit && currencyIn(cell) === cell.toLowerCase()))
       throw new InvalidArgumentError(`Expected the unit sat, msat or BTC, got "${cell}".`);
     else if (kind.hasOnlyIds && kind.id.test(cell))
       throw new InvalidArgumentError(`Expected one ${noun} in a row, got another in column ${index + 1}.`);

@@ -11,14 +11,19 @@ export interface ListKind {
   readonly id: RegExp;
   /** The first that matches names the column of the payees. */
   readonly headings: readonly RegExp[];
+  /** Matches the heading of the amounts. */
+  readonly amounts: RegExp;
   /** Matches the headings of columns that are only remarks. */
   readonly notes: RegExp;
   /** Matches a word that sets a term which a list cannot set. */
   readonly terms?: RegExp;
   /** Each payee matches `id`, and so is found in any column. */
   readonly hasOnlyIds?: true;
-  /** People choose round amounts, so that `1.50E+06` has lost no digits. */
-  readonly isRound?: true;
+  /**
+   * Refuses also what is merely doubtful, such as `1.50E+06`, or a word in capitals that may be a currency. A payment
+   * may have any amount, and cannot be taken back. A channel's amount is round, and stays the owner's.
+   */
+  readonly isStrict?: true;
   /** Returns the amount that a payee names by itself, in sat. Throws `InvalidArgumentError`. */
   readonly amountOf?: (payee: string, isAmountOpen: boolean) => bigint | undefined;
   readonly maxRows?: number;

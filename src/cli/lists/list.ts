@@ -94,8 +94,8 @@ const itemOf = (kind: ListKind, row: Row, columns: Columns | undefined): Item =>
     const form = {
       unit: unit ?? '',
       hasThousands,
-      hasDecimalComma: row.separator === ';',
-      isRound: kind.isRound === true,
+      hasDecimalComma: kind.isStrict === true && row.separator === ';',
+      isRound: kind.isStrict !== true,
     };
     const writtenSat = amount === '' ? undefined : BigInt(String(satFromText(amountText(amount, form))));
     const hasUnit = unit !== undefined || amount === '' || unitsIn(amount).length > 0;
@@ -118,7 +118,7 @@ export function agreedSat(kind: ListKind, payee: string, writtenSat: Sat | undef
 
 /** A title may name a unit only if each amount has its own. */
 function checkTitle(kind: ListKind, title: Row, hasUnit: boolean): void {
-  const scale = scaleIn(title.text) ?? (hasUnit ? undefined : currencyIn(title.text));
+  const scale = scaleIn(title.text) ?? (kind.isStrict && !hasUnit ? currencyIn(title.text) : undefined);
   const units = unitsIn(title.text).filter((unit) => unit !== 'sat');
   // BTC alone may name the subject. Amounts in BTC that are read as sat are below the dust limit anyway.
   const unit = hasUnit

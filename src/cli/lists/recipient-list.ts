@@ -25,9 +25,11 @@ const RECIPIENTS: ListKind = {
     /wallet|destination|link|uri/i,
     /recipient|payee|^to$/i,
   ],
+  amounts: /amount|capacity|size|value|sat|btc|^(?:bitcoins?|sum|total|payout)$/i,
   notes:
     /note|comment|remark|memo|description|label|reason|name|date|contact|mail|phone|invoice|reference|^(?:#|no\.?|nr\.?|id|row|ref\.?)$/i,
   hasOnlyIds: true,
+  isStrict: true,
   amountOf: amountOfLink,
   maxRows: MAX_RECIPIENTS,
 };

@@ -47,7 +47,8 @@ export function rowOf(line: string, where: string, usual?: string): Row {
   if (row.text.startsWith('#') || /^(?:sep=.?|```[a-z]*)$/i.test(text)) return { ...row, cells: [] };
   const [, name, amount] = COMMA_IN_AMOUNT.exec(row.text) ?? [];
   if (name !== undefined && amount !== undefined) return { ...row, cells: [name, amount] };
-  const bare = text.replaceAll(QUOTED, (quoted) => '"'.repeat(quoted.length)).replaceAll(PARAMETER, '_');
+  const masked = text.replaceAll(QUOTED, (quoted) => '"'.repeat(quoted.length));
+  const bare = /bitcoin:/i.test(masked) ? masked.replaceAll(PARAMETER, '_') : masked;
   const separator = [usual, ...SEPARATORS].find(
     (each) => each !== undefined && (each === usual ? bare : bare.trim()).includes(each),
   );
