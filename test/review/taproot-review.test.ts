@@ -37,3 +37,32 @@ describe('a list of channels that earlier releases accepted', () => {
     expect(channels).toEqual([{ nodeId: 'Bits&Sats', amountSat: '100000' }]);
   });
 });
+
+describe('a list of recipients', () => {
+  it.each([
+    'address,amount,memo,unit\n<A>,5000000,Invoice #12,msat',
+    'name,date,memo,address,amount\nAnn,2027-01-05,Invoice #12,<A>,5000',
+    '<A>,5000 # rent, March',
+    'address,amount,memo\n<A>,5000,rent # paid in EUR before',
+    'address,Invoice amount\n<A>,5000',
+    'Adresse;Betrag (sat)\n<A>;5000',
+    'address amount in sat\n<A> 5 000',
+  ])('%j pays 5,000 sat', (text) => {
+    expect(recipientsOfFile(saved(text), warn)).toEqual([{ address: ADDRESS, amountSat: '5000' }]);
+  });
+
+  it.each([
+    ['address,amount,memo,currency\n<A>,5000,"Invoice #12",EUR', 'got "EUR"'],
+    ['<A>,5000000,Invoice #12,msat', '"Invoice #12" in column 3'],
+    ['address sats invoice\n<A> 600 104', 'Spaces separate only two columns'],
+    ['address,amountmsat\n<A>,5000000', 'says amountmsat'],
+    ['address,Amount (microBTC)\n<A>,5', 'says micro'],
+    ['address,Amount (μBTC)\n<A>,5000', 'says μbtc'],
+    ['address,Amount (kilosats)\n<A>,5000', 'says kilosats'],
+    ['address,Amount (Msat)\n<A>,5000', 'says Msat'],
+    ['address,Amount in USDT\n<A>,5000', 'says usdt'],
+    ['address,amount,asset\n<A>,5000,USDT', 'got "USDT"'],
+  ])('%j is refused with its cause', (text, cause) => {
+    expect(() => recipientsOfFile(saved(text), warn)).toThrow(cause);
+  });
+});

@@ -9,6 +9,11 @@ const NUMBER = new RegExp(`^[0-9][0-9\\s.,'’_]*(?:e[+-]?[0-9]+)?\\s*[km]?\\s*$
 const UNIT_WORD = new RegExp(`^${UNIT}$`);
 const SCALE =
   /^(?:k|m|mio|thousands?|millions?|[km]illi\w*|[km]sats?|bits?|[mµu]btc|usd|eur|gbp|dollars?|euros?|\p{Sc})$/u;
+/** These words change a unit that stands beside them, as in `micro BTC`. */
+const PREFIX = /^(?:micro|nano|kilo|mega|centi|cents?|mil|mm|mn|bn|tsd|[cnuµμ]|usd[a-z])$/;
+/** Without a unit, a heading of only these words means sat. Any other may be a unit that we do not know. */
+const AMOUNT_WORD =
+  /^(?:(?:amount|value|sum|total|payout|payment|withdrawal|invoice|output)s?|size|capacity|pay|paid|send|sent|due|net|in|of|to|be|the)$/;
 /** These English words are also codes of currencies. */
 const PLAIN_WORD = /^(?:all|top|try|cup|pen|bob|mad)$/;
 
@@ -39,6 +44,10 @@ export const scaleIn = (text: string): string | undefined => wordsOf(text).find(
 export const termIn = ({ terms }: ListKind, text: string): string | undefined =>
   terms && wordsOf(text).find((word) => terms.test(word));
 
+/** Tells whether a cell is only the code of a currency, in capitals, or of a stablecoin. */
+export const isCurrencyCode = (cell: string): boolean =>
+  currencyIn(cell) === cell.toLowerCase() || /^usd[a-z]$/i.test(cell);
+
 const isCurrency = (word: string): boolean =>
   !PLAIN_WORD.test(word.toLowerCase()) && decimalsOf(word.toUpperCase()) !== undefined;
 
@@ -54,9 +63,19 @@ export function obstacleIn(kind: ListKind, heading: string): string | undefined 
   const words = wordsOf(heading).filter((word) => unitOfWord(word) === undefined);
   const isObstacle = (word: string): boolean =>
     SCALE.test(word) || termIn(kind, word) !== undefined || isCurrency(word);
-  // `(USDT)` is no currency that we know, and no sat either.
-  const code = kind.isStrict && /\(([A-Z]{3,4})\)/.exec(heading)?.[1]?.toLowerCase();
-  return words.find((word) => isObstacle(word) || word === code) ?? /[0-9]+/.exec(heading)?.[0] ?? unitsIn(heading)[1];
+  return (
+    words.find(isObstacle) ??
+    /[0-9]+/.exec(heading)?.[0] ??
+    unitsIn(heading)[1] ??
+    (kind.isStrict && doubtIn(heading, words))
+  );
+}
+
+function doubtIn(heading: string, words: readonly string[]): string | undefined {
+  if (unitsIn(heading).length === 0) return words.find((word) => !AMOUNT_WORD.test(word));
+  const code = /\(([A-Z]{3,4})\)/.exec(heading)?.[1]?.toLowerCase();
+  // `Msat` may be millions of sat.
+  return /\bMsat/.exec(heading)?.[0] ?? words.find((word) => PREFIX.test(word) || word === code);
 }
 
 interface Form {

@@ -1,6 +1,6 @@
 /** Finds the heading of a list, and the payee and the amount in each row. */
 import { InvalidArgumentError } from 'commander';
-import { currencyIn, looksLikeAmount, obstacleIn, onlyUnit, scaleIn, termIn, unitsIn } from './amount-cells.ts';
+import { isCurrencyCode, looksLikeAmount, obstacleIn, onlyUnit, scaleIn, termIn, unitsIn } from './amount-cells.ts';
 import type { ListKind } from './list-kind.ts';
 import { filledOf, type Row } from './rows.ts';
 
@@ -44,6 +44,9 @@ export function columnsOf(kind: ListKind, row: Row): Columns {
   const second = amounts.find((index) => index !== amount);
   const heading = headings[amount] ?? '';
   if (second !== undefined) throw unsupported(kind, headings[second] ?? '');
+  // Under `address sat invoice`, the cells `600 104` would be one number with digit groups.
+  if (kind.isStrict && row.separator === undefined && heading.split(/\s+/).some((word) => kind.notes.test(word)))
+    throw new InvalidArgumentError('Spaces separate only two columns. Separate more by commas, semicolons or tabs.');
   const obstacle = obstacleIn(kind, heading);
   if (obstacle !== undefined)
     throw new InvalidArgumentError(
@@ -121,7 +124,7 @@ export function entryOf(kind: ListKind, row: Row, given: Columns | undefined): E
     const unit = onlyUnit(cell);
     const hasUnit = given?.unit !== undefined || unitsIn(amount).length > 0;
     if (unit !== undefined) units.add(unit);
-    else if (UNIT.test(heading) || (kind.isStrict && !hasUnit && currencyIn(cell) === cell.toLowerCase()))
+    else if (UNIT.test(heading) || (kind.isStrict && !hasUnit && isCurrencyCode(cell)))
       throw new InvalidArgumentError(`Expected the unit sat, msat or BTC, got "${cell}".`);
     else if (kind.hasOnlyIds && kind.id.test(cell))
       throw new InvalidArgumentError(`Expected one ${noun} in a row, got another in column ${index + 1}.`);

@@ -29,7 +29,7 @@ const hasCells = (row: Row): boolean => filledOf(row).length > 0;
 /** Reads words such as `<payee>=<amount>`. Throws `NotDoneError` that names the wrong word. */
 export const itemsOfWords = (kind: ListKind, words: readonly string[]): Item[] =>
   words
-    .map((word) => rowOf(word, word.trim()))
+    .map((word) => rowOf(kind, word, word.trim()))
     .filter(hasCells)
     .map((row) => itemOf(kind, row, undefined));
 
@@ -41,7 +41,7 @@ export function itemsOfText(kind: ListKind, text: string, file: string, warn: Wa
     throw wrong(`${file}: expected at most ${kind.maxRows} rows in one transaction, got ${numIds}. Split the list.`);
   if (records.length > MAX_LINES) throw wrong(`${file}: expected at most ${MAX_LINES} lines, got ${records.length}`);
   const rowsWith = (separator?: string): Row[] =>
-    records.map((record) => rowOf(record.text, `${file}, line ${record.line}`, separator));
+    records.map((record) => rowOf(kind, record.text, `${file}, line ${record.line}`, separator));
   const all = rowsWith();
   const index = headingIndex(kind, all);
   const heading = all[index];

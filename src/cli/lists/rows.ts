@@ -1,4 +1,6 @@
 /** Splits the lines of a list into cells. */
+import { looksLikeAmount } from './amount-cells.ts';
+import type { ListKind } from './list-kind.ts';
 
 /** A comment follows an amount. A `#` before it belongs to the alias. */
 const COMMENT = /(?<=[\s=,;]"?[0-9][^#]{0,64})\s#.*$/;
@@ -39,9 +41,19 @@ export function recordsOf(text: string): { readonly text: string; readonly line:
   });
 }
 
+/** In `5000,Invoice #12,msat`, the `#` is part of a cell, and the cells behind it may change the amount. */
+function withoutComment({ isStrict }: ListKind, line: string): string {
+  const text = line.replace(COMMENT, '');
+  const isInCell = (separator: string): boolean =>
+    text.includes(separator) &&
+    line.includes(separator, text.length) &&
+    !looksLikeAmount(text.slice(text.lastIndexOf(separator) + 1).trim());
+  return isStrict && [',', ';', '\t'].some(isInCell) ? line : text;
+}
+
 /** `usual` is the separator of the heading. It counts first, since a note may contain another one. */
-export function rowOf(line: string, where: string, usual?: string): Row {
-  const text = line.replace(COMMENT, '').replace(/^ +/, '').trimEnd();
+export function rowOf(kind: ListKind, line: string, where: string, usual?: string): Row {
+  const text = withoutComment(kind, line).replace(/^ +/, '').trimEnd();
   const row = { where, text: text.trim(), separator: undefined, quoted: [] };
   // Excel takes the separator from a line such as `sep=;`. A list that is copied from a chat has a code fence.
   if (row.text.startsWith('#') || /^(?:sep=.?|```[a-z]*)$/i.test(text)) return { ...row, cells: [] };

@@ -130,7 +130,7 @@ export function LiveInvoice(props: {
   readonly client: NodeClient;
   readonly invoice: Invoice;
   /** This URI of BIP 321 holds the invoice and an address. */
-  readonly link?: Pick<Output<'receive'>, 'uri' | 'address'> | undefined;
+  readonly link?: Pick<Output<'receive'>, 'uri' | 'address' | 'depositNote'> | undefined;
   readonly warnings?: readonly (string | undefined)[];
 }) {
   const { client, link, warnings = [] } = props;
