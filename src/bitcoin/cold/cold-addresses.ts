@@ -14,6 +14,10 @@ export interface ColdWallet {
   readonly firstIndex: number;
 }
 
+/** Tells whether the node has run with this descriptor before. */
+export const wasColdStorage = (database: Database, descriptor: Descriptor): boolean =>
+  database.get('SELECT 1 FROM wallet_cold_addresses WHERE descriptor = ?', hexOf(descriptor.scriptAt(0))) !== undefined;
+
 /**
  * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to these
  * addresses. If the descriptor changes, we keep watching the old descriptor's addresses. We need the old addresses for

@@ -54,6 +54,8 @@ export class AddressBook {
    */
   readonly #safe = new Map<number, IndexRange>();
 
+  #isTaprootCold = false;
+
   /** `gapLimit` is the number of addresses that we watch beyond the last used address (BIP44). */
   constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
     this.#store = store;
@@ -62,9 +64,16 @@ export class AddressBook {
     this.#gapLimit = gapLimit;
   }
 
-  /** False only until a validating signer has sent its Taproot account. */
+  /** Leaves the Taproot account to cold storage, if `script` is its first address. Call this before `watchGaps`. */
+  cedeTaproot(script: Uint8Array): void {
+    this.#isTaprootCold = this.#chains.some(
+      (chain) => chain.isTaproot && equals(this.#derive({ ...chain, index: 0 }), script),
+    );
+  }
+
+  /** False until a validating signer has sent its Taproot account, and while that account is cold storage. */
   get hasTaproot(): boolean {
-    return !this.#signer.isRemote || this.#signer.account(true) !== undefined;
+    return !this.#isTaprootCold && (!this.#signer.isRemote || this.#signer.account(true) !== undefined);
   }
 
   /**
@@ -76,7 +85,9 @@ export class AddressBook {
     if (type === 'p2tr' && !this.hasTaproot)
       throw new WalletError(
         'invalid_address',
-        "the node's signer has sent no Taproot key yet: upgrade and start the signer, or ask for a p2wpkh address",
+        this.#isTaprootCold
+          ? "the seed's Taproot account is the cold storage: set cold.descriptor to another wallet, or ask for a p2wpkh address"
+          : "the node's signer has sent no Taproot key yet: upgrade and start the signer, or ask for a p2wpkh address",
       );
     const chain: AddressChain = { chain: number, ...(type === 'p2tr' && { isTaproot: true }) };
     const [index, gap] = [this.#store.nextIndex(chain), gapOfChain(number, RESTORE_GAP)];
@@ -135,7 +146,7 @@ export class AddressBook {
   }
 
   descriptors(): WalletDescriptor[] {
-    return CHAINS.flatMap((chain) => {
+    return this.#chains.flatMap((chain) => {
       const account = this.#signer.account(chain.isTaproot === true);
       if (account === undefined) return [];
       return {

@@ -3,7 +3,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import { atomically, dryRun, type Database } from '../../common/storage/database.ts';
 import type { BlockRef, ChainEvent } from '../chain/chain.ts';
-import { ColdAddresses } from '../cold/cold-addresses.ts';
+import { ColdAddresses, wasColdStorage } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { FundedInputs, FundsRequest, SplitRequest, SweepWallet } from '../sweep/sweep-wallet.ts';
 import { AddressBook, type AddressType, type WalletAddress, type WalletDescriptor } from './address-book.ts';
@@ -134,6 +134,9 @@ export class Wallet implements SweepWallet {
       waitingClose: this.#waitingClose,
     });
     this.reports = new WalletReports({ ...parts, history: this.history, waitingClose: this.#waitingClose });
+    // Releases without Taproot took the seed's BIP86 account as cold storage, and such a node must still start.
+    if (cold !== undefined && wasColdStorage(database, cold.descriptor))
+      this.#addresses.cedeTaproot(cold.descriptor.scriptAt(0));
     this.watchAddresses();
     if (cold !== undefined && this.owns(cold.descriptor.scriptAt(0)))
       throw new WalletError('invalid_address', "cold.descriptor: expected another wallet, got this node's own");
@@ -143,6 +146,10 @@ export class Wallet implements SweepWallet {
   /** True if this is a node's view of its validating signer's wallet. */
   get isWatchOnly(): boolean {
     return this.#signer.isRemote === true;
+  }
+
+  get hasTaproot(): boolean {
+    return this.#addresses.hasTaproot;
   }
 
   /** The length of the script of a change output. */

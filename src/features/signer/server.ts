@@ -50,8 +50,11 @@ export function serveSigner(signer: ValidatingSigner, options: SignerServerOptio
   /** Answers a connection's first message, and returns whether the signer serves that connection. */
   const greet = (connection: TowerConnection, isOwner: boolean, message: Uint8Array): boolean => {
     const fault = versionFault(LINK_VERSION, decodeGreeting(message).version);
+    const { keys, wallet } = signer.context;
     const account =
-      isOwner || fault !== undefined || isLockedOut() ? undefined : signer.context.keys.onchain.account(true)?.key;
+      isOwner || fault !== undefined || isLockedOut() || !wallet.hasTaproot
+        ? undefined
+        : keys.onchain.account(true)?.key;
     const taprootAccount = account && concat([account.publicKey, account.chainCode]);
     connection.send(framesOf(encodeGreeting(isLockedOut(), LINK_VERSION, taprootAccount)));
     if (isOwner) return fault === undefined;
