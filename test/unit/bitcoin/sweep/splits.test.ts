@@ -435,7 +435,10 @@ describe('a fee must leave in the wallet', () => {
     };
     expect(check(keptSat)).not.toThrow();
     expect(check(keptSat - 1n)).toThrow(
-      expect.objectContaining({ code: 'insufficient_funds', details: { neededSat: feeSat + keptSat, availableSat } }),
+      expect.objectContaining({
+        code: 'insufficient_funds',
+        details: { neededSat: feeSat + keptSat, availableSat, isForFee: true },
+      }),
     );
   });
 

@@ -1,10 +1,12 @@
 /** Checks the balances that nodes show while transactions still wait for blocks. */
+import type { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { beforeLastSplice, onSplice, splicesOf } from '../../../../../machines/channel/splice/funding-views.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
 import { channelBalances } from '../../../../api/answers/channels/channel-balances.ts';
 import { onchainBalance } from '../../../../api/answers/overview-api.ts';
+import { spendsFaucet } from '../../../cluster/chain/faucet.ts';
 import type { Mesh } from '../mesh.ts';
 import type { MeshNode } from '../node.ts';
 import { ALL, endsOf, sharesOf, type ChannelEnd } from './channels.ts';
@@ -19,6 +21,7 @@ export function balanceFaults(mesh: Mesh): string[] {
       ...coins.map(({ amountSat }) => amountSat),
       ...endsOf(node).map((end) => mostOfChannelSat(end, ledger)),
       undoneDepositsSat(node),
+      waitingDepositsSat(mesh, node),
     ]);
     const shownSat = shownBy(node);
     return shownSat <= mostSat ? [] : [`${node.name} shows a balance of ${shownSat} sat, and has ${mostSat} at most`];
@@ -57,4 +60,15 @@ function undoneDepositsSat({ node: { wallet } }: MeshNode): bigint {
     ({ txid, blockHeight }) => blockHeight === undefined && wallet.history.sourceOf(txid) === 'block',
   );
   return sumOf(undone.map(({ receivedSat }) => receivedSat));
+}
+
+/** Sums what the faucet and the other wallets pay to a node in the mempool. */
+function waitingDepositsSat({ chain, nodes }: Mesh, payee: MeshNode): bigint {
+  const isOfOther = (transaction: Transaction): boolean =>
+    nodes.some((each) => each !== payee && each.node.wallet.utxosSpentBy(transaction).every(Boolean));
+  const paid = Array.from(chain.embedded.mempool.entries(), (entry) => entry.transaction.transaction)
+    .filter((transaction) => !payee.node.wallet.knows(transaction.getId()))
+    .filter((transaction) => spendsFaucet(transaction) || isOfOther(transaction))
+    .flatMap(({ outs }) => outs.filter(({ script }) => payee.node.wallet.owns(script)));
+  return sumOf(paid.map(({ value }) => value));
 }
