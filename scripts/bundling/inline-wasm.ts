@@ -5,7 +5,7 @@ import type { Plugin } from 'esbuild';
 /** Returns a module whose default export unpacks the bytes. They are deflated, since base64 would compress badly. */
 const packed = (bytes: Uint8Array): string => `import { base64 } from '@scure/base';
   import { inflateSync } from 'fflate/browser';
-  const packed = '${deflateRawSync(bytes).toString('base64')}';
+  const packed = '${deflateRawSync(bytes, { level: 9 }).toString('base64')}';
   export default () => inflateSync(base64.decode(packed), { out: new Uint8Array(${bytes.length}) });`;
 
 /** The package's own loader expects the bundler to instantiate the WebAssembly. */

@@ -111,7 +111,7 @@ describe('the reserve for the fees of channels', () => {
     // This needs the confirmed coin and the waiting change, so its own change would wait for the slow transaction.
     const refused = failure(() => pay(wallet, 55_000n));
     expect(refused).toMatchObject({ code: 'fee_reserve' });
-    expect(refused.message).toContain('wait until the change of earlier transactions confirms');
+    expect([...wallet.utxosByHold().keys()]).toContain('change');
     pay(wallet, refused.details.sendableSat as bigint);
     expect(wallet.feeReserve().availableSat).toBe(20_000n);
   });

@@ -90,6 +90,7 @@ const samples: readonly NodeEvent[] = [
     spentMsat: 4n,
     leftMsat: 6n,
   },
+  { type: 'deposit', ...time, txid: hash, amountSat: 900_000n, status: 'unconfirmed' },
   { type: 'message', ...time, number: 3, topic: 'chat', bytes: 5 },
   { type: 'sale', ...time, shop: 'quotes', requests: 2, amountMsat: 5n },
   { type: 'stream', ...time, channel: `${hash}:0`, role: 'payee', state: 'open', capacitySat: 20_000n, paidMsat: 5n },
