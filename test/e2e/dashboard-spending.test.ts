@@ -211,4 +211,14 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.sees('Closing the channel with bob');
     await expect.poll(async () => (await alice.channel({ channel: 'bob' })).state).toBe('closing');
   });
+
+  it('shows an unconfirmed deposit beside the balance, and not in it', async () => {
+    await visitor.find('link', 'Overview').click();
+    const sum = visitor.page.locator('.whole-balance .sum');
+    const before = await sum.textContent();
+    await mesh.faucet('alice', 900_000n, { confirm: false });
+    await mesh.wait(5_000);
+    await visitor.page.getByText('more in unconfirmed deposits').waitFor();
+    expect(await sum.textContent()).toBe(before);
+  });
 });
