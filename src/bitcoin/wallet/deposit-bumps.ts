@@ -7,7 +7,6 @@ import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { maxOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
-import { minPerVbyte } from '../../common/feerates.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { RowReader } from '../../common/storage/row-reader.ts';
 import type { FeeAndWeight, MempoolEntry } from '../chain/mempool.ts';
@@ -17,6 +16,7 @@ import type { AddressBook } from './address-book.ts';
 import { dustLimit, feeFor, spendingWeight } from './coin-selection.ts';
 import type { DepositOutput } from './deposits.ts';
 import { WalletError } from './errors.ts';
+import { tooLow } from './fee-bumper.ts';
 import { outpointsSpentBy, type Outpoint } from './records.ts';
 import { REPLACEABLE, signInputs, unsignedTransaction } from './transaction-builder.ts';
 import type { PaidTransaction } from './types.ts';
@@ -72,11 +72,8 @@ export class DepositBumps {
       Math.min(...packages.map((each) => Number(((each.feeSat + paidSat) * 1_000n) / BigInt(each.weight + ownWeight))));
     // BIP 125, rules 3 and 4.
     const minFeeSat = replacedFeeSat === undefined ? 0n : replacedFeeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
-    if (feeSat <= ownFeeSat || feeSat < minFeeSat) {
-      const leastFeeratePerKw = 1 + Math.max(feerateAt(0n, 0), feerateAt(minFeeSat, weight));
-      const message = `${txid} cannot be fee-bumped at this feerate: expected a feerate of at least ${minPerVbyte(leastFeeratePerKw)}`;
-      throw new WalletError('fee_too_low', message, { txid, leastFeeratePerKw });
-    }
+    if (feeSat <= ownFeeSat || feeSat < minFeeSat)
+      throw tooLow(txid, 1 + Math.max(feerateAt(0n, 0), feerateAt(minFeeSat, weight)));
     // The sender chooses the size of the deposit and of its ancestors, and thus what a feerate costs us.
     if (2n * feeSat > amountSat || amountSat - feeSat < dustLimit(script)) {
       const cost = `CPFP would cost ${formatSat(feeSat)}, and may take at most half of the deposit of ${formatSat(amountSat)}`;

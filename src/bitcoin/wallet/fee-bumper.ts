@@ -379,7 +379,7 @@ function valueOf(transaction: Transaction): Sat {
   return transaction.outs.reduce((sum, { value }) => sum + value, 0n);
 }
 
-function tooLow(txid: DisplayTxid, leastFeeratePerKw: number): WalletError {
+export function tooLow(txid: DisplayTxid, leastFeeratePerKw: number): WalletError {
   return new WalletError(
     'fee_too_low',
     `${txid} cannot be fee-bumped at this feerate: expected a feerate of at least ${minPerVbyte(leastFeeratePerKw)}`,
