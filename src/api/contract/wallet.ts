@@ -247,7 +247,7 @@ export const walletMethods = {
   transactions: method({
     summary: 'List the transactions of the on-chain wallet',
     description:
-      'The amounts received minus the amounts sent equal the wallet balance. The list omits replaced transactions, ' +
+      'The amounts received minus the amounts sent equal the wallet balance, with its unconfirmed deposits. The list omits replaced transactions, ' +
       'and unconfirmed funding transactions of dual-funded channels.',
     http: { method: 'GET', path: '/v1/wallet/transactions' },
     needs: ['read'],
