@@ -58,8 +58,8 @@ interface Spec<Field extends string = string> {
   /** The rights of which a restricted token needs one. By default, `read` for a call that only reads, and else `all`. */
   readonly needs?: Needs;
   /**
-   * The fields that the handler honours. A request that sets any other is refused by that field's name. The handler
-   * checks the fields of a nested message with `allowOnly`.
+   * The fields that the handler honours, or that lnd ignores too. A request that sets any other is refused by that
+   * field's name, which the reference lists. The handler checks a nested message with `allowOnly`.
    */
   readonly fields?: readonly Field[];
   /** A `uint64` that lnd has removed, but that released clients still send. It joins the list that has replaced it. */

@@ -3,7 +3,6 @@ import { ChainNotifier } from 'lightning/generated/chainnotifier_pb.js';
 import { bytesOf, displayHash } from '../../../../protocols/hex.ts';
 import type { BlockRef } from '../../../bitcoin/chain/chain.ts';
 import { stream, type Served } from '../method.ts';
-import { unsupported } from '../status.ts';
 
 /**
  * Runnel cannot tell where a block that is no longer in the best chain branched off. It then starts this many blocks
@@ -21,12 +20,12 @@ export const blockCalls: readonly Served[] = [
     fields: ['hash', 'height'],
     async *run({ hash, height }, call) {
       const { chain } = call.node.options;
-      const hasHash = hash.some((byte) => byte !== 0);
-      if (hasHash !== (height !== 0)) throw unsupported(hasHash ? 'hash' : 'height', 'give both hash and height');
+      // As in lnd, a hash or a height alone asks for no backlog.
+      const wantsBacklog = height !== 0 && hash.some((byte) => byte !== 0);
       // A reorg arrives as the blocks of the new branch, from the lowest upwards.
       const blocks = call.events(['block']);
       const { tip } = call.node.feed;
-      if (hasHash && tip !== undefined) {
+      if (wantsBacklog && tip !== undefined) {
         const isInChain = height <= tip.height && (await chain.blockAt(height)).hash === displayHash(hash);
         const known = isInChain ? height : Math.max(0, Math.min(height, tip.height) - REORG_DEPTH);
         for (let next = known + 1; next <= tip.height; next++) yield epochOf(await chain.blockAt(next));

@@ -62,8 +62,6 @@ async function open(request: OpenRequest, { node, ask }: Call): Promise<ChannelD
   if (!fundMax && amountSat === 0n) throw failure('local funding amount must be non-zero');
   checkFixedTerms(node, nodeId, request);
   checkUtxoTerms(request);
-  if (request.baseFee !== 0n && !request.useBaseFee) throw unsupported('base_fee', 'set use_base_fee too');
-  if (request.feeRate !== 0n && !request.useFeeRate) throw unsupported('fee_rate', 'set use_fee_rate too');
   // The fees are checked now, while the call may still fail.
   const fees = {
     ...(request.useBaseFee && { feeBaseMsat: String(request.baseFee) }),

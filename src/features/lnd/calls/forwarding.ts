@@ -73,8 +73,6 @@ export const forwardingCalls: readonly Served[] = [
       const { scope, inboundFee } = request;
       if (scope.case === undefined) throw failure('unknown scope: <nil>');
       checkPolicy(request);
-      if (request.minHtlcMsat !== 0n && !request.minHtlcMsatSpecified)
-        throw unsupported('min_htlc_msat', 'set min_htlc_msat_specified too');
       let channels = [...node.channels.all()].filter(isInGraph);
       if (scope.case === 'chanPoint') {
         const point = outpointOf(scope.value);

@@ -2,15 +2,19 @@
 import { FeatureBit } from 'lightning/generated/lightning_pb.js';
 import type { SendPaymentRequest } from 'lightning/generated/router_pb.js';
 import { equals } from 'uint8arrays';
+import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { KEYSEND_TYPE } from '../../../../protocols/onion/payload.ts';
 import { MAX_MSAT, maxOf, minOf, type Msat } from '../../../../protocols/units.ts';
 import { requiresFeature } from '../../../../protocols/wire/features.ts';
+import { ownChannel } from '../../../api/answers/payments/steering.ts';
 import type { Output } from '../../../api/contract.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { decodeOnce } from '../../../lightning/payments/sending/payable.ts';
 import { MAX_HTLC_CLTV, MAX_PARTS } from '../../../lightning/routing/route-request.ts';
+import type { Node } from '../../../node/node.ts';
 import { hintTextsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
 import { recordsOf, type FinalRecords } from '../routes.ts';
@@ -60,7 +64,6 @@ function ofInvoice(request: Request, call: Call): Order {
   const isAmp = requiresFeature(decoded.features, 'amp');
   if (isAmp && !request.amp)
     throw failure('the AMP flag (--amp or SendPaymentRequest.Amp) must be set to pay an AMP invoice');
-  if (request.amp && !isAmp) throw unsupported('amp', 'this is not an AMP invoice');
   const { paymentSecret: paymentAddr, amountMsat = givenMsat } = decoded;
   if (request.paymentAddr.length > 0 && !equals(request.paymentAddr, paymentAddr ?? new Uint8Array()))
     throw unsupported('payment_addr', "it differs from the invoice's payment secret");
@@ -130,10 +133,23 @@ function termsOf(request: Request, payee: string, amountMsat: Msat, call: Call) 
     maxCltvExpiryDelta: cltvLimit || undefined,
     timeoutSeconds: Math.min(timeoutSeconds, MAX_TIMEOUT_SECONDS) || undefined,
     maxParts: Math.min(maxParts, MAX_PARTS) || undefined,
-    firstChannels: ifAny(request.outgoingChanIds.map(formatScid)),
+    ...firstChannelsOf(call.node, request.outgoingChanIds),
     lastHop: hexIfSet(request.lastHopPubkey),
     routeHints: ifAny(hintTextsOf(request.routeHints)),
   };
+}
+
+/** As in lnd, an id that names no open channel is skipped. If none is left, the payment finds no route. */
+function firstChannelsOf(node: Node, ids: readonly bigint[]): { firstChannels?: string[]; avoidChannels?: string[] } {
+  if (ids.length === 0) return {};
+  const idsOf = (channels: Iterable<LiveChannel | undefined>): string[] =>
+    [...new Set(channels)].flatMap((each) => (each?.data.localReady ? (ownIdOf(each.data) ?? []) : [])).map(formatScid);
+  const firstChannels = idsOf(ids.map((id) => ownChannel(node, id)));
+  if (firstChannels.length > 0) return { firstChannels };
+  // Runnel's API takes no empty list, so the only channel that is allowed is also avoided.
+  const any = idsOf(node.channels.all()).slice(0, 1);
+  if (any.length === 0) throw failure('insufficient local balance: the node has no open channel');
+  return { firstChannels: any, avoidChannels: any };
 }
 
 /** A budget is charged with the whole fee limit, so an app could otherwise not spend the end of it. */

@@ -67,7 +67,7 @@ export function requestOf({ served, parameters }: RestCall, body: string): Messa
       else setField(input, json, name, value);
     }
     if (removed !== undefined) {
-      const [value, { name: list }] = [json[removed.name], fieldOf(input, removed.replacedBy)];
+      const [value, list] = [json[removed.name], fieldOf(input, removed.replacedBy)?.name ?? ''];
       delete json[removed.name];
       if (value && value !== '0') json[list] = [value, json[list] ?? []].flat();
     }
@@ -86,16 +86,14 @@ function parseExactly(text: string): JsonObject {
   return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\deE]+/g, quoted)) as JsonObject;
 }
 
-function fieldOf(message: DescMessage, name: string): DescField {
-  const field = message.fields.find((each) => [each.name, each.jsonName, each.localName].includes(name));
-  if (field === undefined) throw unsupported(name.slice(0, 100), `lnd 0.21 has no such field in ${message.typeName}`);
-  return field;
-}
+const fieldOf = (message: DescMessage, name: string): DescField | undefined =>
+  message.fields.find((each) => [each.name, each.jsonName, each.localName].includes(name));
 
-/** Sets a field that is named like `amt`, `fee_limit.fixed` or `dest_custom_records[65537]`. */
+/** Sets a field that is named like `amt`, `fee_limit.fixed` or `dest_custom_records[65537]`. lnd ignores unknown names. */
 function setField(message: DescMessage, json: JsonObject, name: string, text: string): void {
   const [, head = '', key, rest] = /^([^.[]*)(?:\[(\w+)\]|\.(.+))?$/.exec(name) ?? [];
   const field = fieldOf(message, head === '' ? name : head);
+  if (field === undefined) return;
   const value = valueOf(field, text);
   if (field.fieldKind === 'message' && rest !== undefined)
     setField(field.message, (json[field.name] ??= {}) as JsonObject, rest, text);

@@ -2,7 +2,7 @@
  * Runs the calls of lnd's API for one node. Every transport ends here, so these rules hold for all of them:
  *
  * - A call needs lnd's permissions in its macaroon, and Runnel's rights in the macaroon's token.
- * - No field of a request is ignored.
+ * - No field that lnd acts on is ignored.
  * - No message and no error leaves before the node's gate lets it, and no message after the token's end.
  */
 import { create, type DescMethod, type Message } from '@bufbuild/protobuf';

@@ -198,8 +198,6 @@ test.each([
   ['commitment_type', { commitmentType: CommitmentType.SIMPLE_TAPROOT }],
   ['scid_alias', { scidAlias: true }],
   ['fee_rate', { useFeeRate: true, feeRate: 2n ** 40n }],
-  ['fee_rate', { feeRate: 42n }],
-  ['base_fee', { baseFee: 7n }],
   ['min_confs', { minConfs: 3 }],
   ['memo', { memo: 'for carol' }],
 ])('an open with a %s that cannot be honoured is refused before anything is spent', async (field, terms) => {

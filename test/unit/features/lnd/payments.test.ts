@@ -108,7 +108,6 @@ describe('SendPaymentV2', () => {
     ['first_hop_custom_records', { firstHopCustomRecords: { 65537: Uint8Array.of(1) } }],
     ['max_shard_size_msat', { maxShardSizeMsat: 5_000n }],
     ['payment_addr', { paymentAddr: new Uint8Array(32) }],
-    ['amp', { amp: true }],
   ])('refuses %s by its name, and pays nothing', async (field, terms) => {
     const { paymentRequest, paymentHash } = await invoiceOf('bob');
     const refusal = { code: 3, message: expect.stringContaining(`the field ${field}:`) };
@@ -117,6 +116,16 @@ describe('SendPaymentV2', () => {
       code: 5,
       message: "payment isn't initiated",
     });
+  });
+
+  test('skips unknown ids among the outgoing channels, and leaves over no other channel', async () => {
+    const { paymentRequest } = await invoiceOf('carol');
+    const request = { paymentRequest, feeLimitSat: 5n, amp: true };
+    const failed = await alice.call(send, { ...request, outgoingChanIds: [7n, await chanIdOf('bob', 'carol')] });
+    expect([failed.status, failed.htlcs]).toEqual([Status.FAILED, []]);
+    const chanId = await chanIdOf('alice', 'dave');
+    const paid = await alice.call(send, { ...request, outgoingChanIds: [7n, chanId] });
+    expect([paid.status, paid.htlcs[0]!.route!.hops[0]!.chanId]).toEqual([Status.SUCCEEDED, chanId]);
   });
 
   test('weighs a failed attempt by time_pref, which LNbits always sends', async () => {

@@ -342,9 +342,8 @@ describe('forwarding', () => {
     expect((await update(point)).failedUpdates).toEqual([]);
     expect(await changed()).toHaveLength(3);
     await expect(alice.call(updateChannelPolicy, { scope, timeLockDelta: 30 })).rejects.toThrow('time_lock_delta');
-    await expect(alice.call(updateChannelPolicy, { scope, ...policy, minHtlcMsat: 5n })).rejects.toThrow(
-      'min_htlc_msat',
-    );
+    const withoutFlag = await alice.call(updateChannelPolicy, { scope, ...policy, minHtlcMsat: 10n ** 15n });
+    expect(withoutFlag.failedUpdates).toEqual([]);
   });
 
   test('a disabled channel forwards nothing until it is enabled', async () => {

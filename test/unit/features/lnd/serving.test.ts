@@ -3,9 +3,8 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
-import { create, toBinary } from '@bufbuild/protobuf';
 import { Invoices } from 'lightning/generated/invoices_pb.js';
-import { Lightning, SendCoinsRequestSchema } from 'lightning/generated/lightning_pb.js';
+import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { State, WalletState } from 'lightning/generated/stateservice_pb.js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -178,13 +177,8 @@ describe('gRPC', () => {
     );
   });
 
-  test('refuses a field that the definitions lack, also in a nested message', async () => {
-    const unknown = [{ no: 99, wireType: 0, data: Uint8Array.of(1) }];
-    await expect(raw('/lnrpc.Lightning/GetInfo', frame(Uint8Array.of(8, 1)))).rejects.toMatchObject({ code: 3 });
-    const request = create(SendCoinsRequestSchema, { outpoints: [{ txidStr: 'ab' }] });
-    request.outpoints[0]!.$unknown = unknown;
-    const bytes = frame(toBinary(SendCoinsRequestSchema, request));
-    await expect(raw('/lnrpc.Lightning/SendCoins', bytes)).rejects.toThrow('the field outpoints.number 99');
+  test('ignores a field that the definitions lack', async () => {
+    await expect(raw('/lnrpc.Lightning/GetInfo', frame(Uint8Array.of(8, 1)))).resolves.toBeUndefined();
   });
 
   test.each([
@@ -238,8 +232,6 @@ describe('REST', () => {
       ['POST /v1/invoices', '{"value":', 400, 3, 'JSON'],
       ['POST /v1/invoices', `{"memo":"${'x'.repeat(MAX_REQUEST_BYTES)}"}`, 429, 8, 'at most'],
       ['POST /v1/invoices', '{"memo":' + '['.repeat(50_000) + ']'.repeat(50_000) + '}', 400, 3, 'memo'],
-      ['GET /v1/channels?colour=red', undefined, 400, 3, 'colour'],
-      ['GET /v1/channels?__proto__.x=1', undefined, 400, 3, '__proto__'],
       ['GET /v1/channels?active_only=perhaps', undefined, 400, 3, 'active_only'],
       ['GET /v1/invoice/%zz', undefined, 400, 3, 'percent'],
       [`GET /v1/invoice/${'00'.repeat(32)}`, undefined, 404, 5, 'unable to locate invoice'],
@@ -251,6 +243,10 @@ describe('REST', () => {
       status,
       json: { code, message: expect.stringContaining(text), details: [] },
     });
+  });
+
+  test.each(['colour=red', '__proto__.x=1', '=1', 'a[b'])('ignores the unknown query parameter %s', async (query) => {
+    expect(await alice.rest(`GET /v1/channels?${query}`)).toEqual(await alice.rest('GET /v1/channels'));
   });
 
   test('writes a stream as lines that begin with {"result":, and its error as a line too', async () => {

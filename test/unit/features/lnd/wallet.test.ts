@@ -143,10 +143,8 @@ test('block notifications start at the tip or after a given block, and repeat th
   const mined = [await blocks.next(), await blocks.next()];
   const backlog = alice.stream(registerBlockEpochNtfn, tip);
   expect([await backlog.next(), await backlog.next()]).toEqual(mined);
-  await expect(alice.stream(registerBlockEpochNtfn, { height: tip.height }).next()).rejects.toThrow(
-    'the field height:',
-  );
-  await expect(alice.stream(registerBlockEpochNtfn, { hash: tip.hash }).next()).rejects.toThrow('the field hash:');
+  for (const half of [{ height: tip.height }, { hash: tip.hash }])
+    expect(await alice.stream(registerBlockEpochNtfn, half).next()).toEqual(mined[1]);
   await mesh.reorg(2);
   const replacement = await blocks.next();
   expect(replacement.height).toBe(tip.height + 1);
