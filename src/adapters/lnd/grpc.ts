@@ -1,4 +1,4 @@
-/** Serves gRPC, as "gRPC over HTTP2" defines it. No served call has a stream of requests. */
+/** Serves gRPC, as "gRPC over HTTP2" defines it. */
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { fromBinary, toBinary, type Message } from '@bufbuild/protobuf';
 import { Hangup } from '../../common/hangup.ts';
@@ -6,7 +6,8 @@ import { calls } from '../../features/lnd/calls.ts';
 import type { Served } from '../../features/lnd/method.ts';
 import { pathOf } from '../../features/lnd/serving/service.ts';
 import { Code, StatusError } from '../../features/lnd/status.ts';
-import { dropIfStalled, readBody, type Client, type Host } from './transport.ts';
+import { bodyMessages, type Framing } from './requests.ts';
+import { dropIfStalled, type Client, type Host } from './transport.ts';
 
 /** A message begins with a flag for compression, and four bytes of length. */
 const PREFIX_BYTES = 5;
@@ -40,7 +41,9 @@ export async function answerGrpc(
   const error = await host.serve(served, client, {
     macaroon: headers.macaroon?.toString(),
     hangup,
-    read: async () => requestOf(served, await readBody(stream, hangup)),
+    async *read(end) {
+      for await (const frame of bodyMessages(stream, lengthPrefixed(), end)) yield requestOf(served, frame);
+    },
     send: async (response) => {
       const bytes = framed(response instanceof Uint8Array ? response : toBinary(served.method.output, response));
       host.output.requireRoom(bytes);
@@ -65,9 +68,20 @@ function deadlineOf(header: unknown, onDeadline: () => void): NodeJS.Timeout | u
   return delayMs <= MAX_TIMER_MS ? setTimeout(onDeadline, delayMs) : undefined;
 }
 
+function lengthPrefixed(): Framing {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  let seen = 0;
+  return (chunk) => {
+    if (seen < PREFIX_BYTES) chunk.copy(prefix, seen);
+    const left = PREFIX_BYTES + prefix.readUInt32BE(1) - seen;
+    seen = left <= chunk.length ? 0 : seen + chunk.length;
+    return left <= chunk.length ? left : undefined;
+  };
+}
+
 function requestOf({ method }: Served, body: Buffer): Message {
   if (body.length < PREFIX_BYTES || body.readUInt32BE(1) !== body.length - PREFIX_BYTES)
-    throw new StatusError(Code.internal, 'expected exactly one request message');
+    throw new StatusError(Code.internal, 'the request message is cut off');
   if (body[0] !== 0) throw new StatusError(Code.unimplemented, 'Runnel takes no compressed requests');
   try {
     return fromBinary(method.input, new Uint8Array(body.subarray(PREFIX_BYTES)));
@@ -89,13 +103,18 @@ function finish(stream: ServerHttp2Stream, error: StatusError | undefined): void
   const status: OutgoingHttpHeaders = { 'grpc-status': String(error?.code ?? Code.ok) };
   if (error !== undefined)
     status['grpc-message'] = error.message.toWellFormed().replace(/[^ -$&-~]+/g, encodeURIComponent);
-  if (stream.headersSent) {
-    stream.once('wantTrailers', () => stream.sendTrailers(status)).end();
-    dropIfStalled(stream);
-    return;
+  // A client that is still sending is told to stop (RFC 9113, "HTTP Message Framing"). The reset waits until the status
+  // is written, since it would discard the status.
+  const stopClient = (): void => {
+    if (!stream.readableEnded) setImmediate(() => stream.resume().close(constants.NGHTTP2_NO_ERROR));
+  };
+  if (!stream.headersSent) {
+    stream.respond({ ...HEADERS, ...status }, { endStream: true });
+    return stopClient();
   }
-  stream.respond({ ...HEADERS, ...status }, { endStream: true });
-  // A client that is still sending its request is told to stop (RFC 9113, "HTTP Message Framing"). The reset waits
-  // until the status is written, since it would discard the status.
-  if (!stream.readableEnded) setImmediate(() => stream.resume().close(constants.NGHTTP2_NO_ERROR));
+  stream.once('wantTrailers', () => {
+    stream.sendTrailers(status);
+    setImmediate(stopClient);
+  });
+  dropIfStalled(stream.end());
 }

@@ -2,14 +2,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Message } from '@bufbuild/protobuf';
-import { WebSocketServer, type WebSocket } from 'ws';
-import { REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
+import { WebSocketServer } from 'ws';
 import { Hangup } from '../../common/hangup.ts';
 import { MAX_REQUEST_BYTES } from '../../features/lnd/limits.ts';
-import type { Served } from '../../features/lnd/method.ts';
+import { isDuplex, type Served } from '../../features/lnd/method.ts';
 import * as mapping from '../../features/lnd/serving/rest-mapping.ts';
 import type { StatusError } from '../../features/lnd/status.ts';
-import { dropIfStalled, readBody, tooLate, type Host } from './transport.ts';
+import { bodyMessages, jsonObjects, socketMessages } from './requests.ts';
+import { dropIfStalled, type Host } from './transport.ts';
 
 const MACAROON_HEADER = 'grpc-metadata-macaroon';
 /** A browser can set no header of a WebSocket, so it names the macaroon as a subprotocol. */
@@ -33,12 +33,22 @@ function callOf({ method = '', url = '' }: IncomingMessage, isWebSocket: boolean
 const bytesOf = (served: Served, response: Message | Uint8Array, end = ''): Uint8Array =>
   response instanceof Uint8Array ? response : Buffer.from(mapping.responseText(served, response) + end);
 
+/** A call with one request ignores further messages of a WebSocket. Its path and query can be the whole request. */
+async function* requestsOf(call: mapping.RestCall, messages: AsyncIterable<Buffer> | []): AsyncIterable<Message> {
+  for await (const message of messages) {
+    const text = message.toString();
+    if (!isDuplex(call.served)) return yield mapping.requestOf(call, text);
+    if (text.trim() !== '') yield mapping.requestOf(call, text);
+  }
+  if (!isDuplex(call.served)) yield mapping.requestOf(call, '');
+}
+
 export async function answerRest(host: Host, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const hangup = new Hangup();
   response.setHeader('content-type', 'application/json').once('close', () => hangup.announce());
   const call = callOf(request, false);
   const served = call instanceof Error ? undefined : call.served;
-  const lineEnd = served?.method.methodKind === 'server_streaming' ? '\n' : '';
+  const lineEnd = served === undefined || served.method.methodKind === 'unary' ? '' : '\n';
   const error =
     call instanceof Error
       ? call
@@ -46,7 +56,11 @@ export async function answerRest(host: Host, request: IncomingMessage, response:
           macaroon: (request.headers[MACAROON_HEADER] ?? request.headers.macaroon)?.toString(),
           hangup,
           isJson: true,
-          read: async () => mapping.requestOf(call, call.hasBody ? (await readBody(request, hangup)).toString() : ''),
+          read: (end) =>
+            requestsOf(
+              call,
+              call.hasBody ? bodyMessages(request, isDuplex(call.served) ? jsonObjects() : () => undefined, end) : [],
+            ),
           send: async (message) => {
             const bytes = bytesOf(call.served, message, lineEnd);
             host.output.requireRoom(bytes);
@@ -55,6 +69,7 @@ export async function answerRest(host: Host, request: IncomingMessage, response:
         });
   if (error !== undefined && !response.headersSent) response.statusCode = mapping.httpStatusOf(error);
   response.end(error === undefined ? '' : mapping.errorText(served, error) + lineEnd);
+  request.resume();
   dropIfStalled(response);
 }
 
@@ -71,7 +86,7 @@ export function answerWebSocket(host: Host, request: IncomingMessage, socket: Du
             macaroon: named ?? request.headers[MACAROON_HEADER]?.toString(),
             hangup,
             isJson: true,
-            read: async () => mapping.requestOf(call, call.hasBody ? await firstMessage(webSocket, hangup) : ''),
+            read: (end) => requestsOf(call, call.hasBody ? socketMessages(webSocket, end) : []),
             send: async (message) => {
               const bytes = bytesOf(call.served, message);
               host.output.requireRoom(bytes);
@@ -80,13 +95,5 @@ export function answerWebSocket(host: Host, request: IncomingMessage, socket: Du
           });
     if (error !== undefined) webSocket.send(mapping.errorText(call instanceof Error ? undefined : call.served, error));
     webSocket.close(1000);
-  });
-}
-
-function firstMessage(webSocket: WebSocket, hangup: Hangup): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(tooLate()), REQUEST_TIMEOUT_MS);
-    hangup.listeners.add(() => clearTimeout(timer));
-    webSocket.once('message', (data: Buffer) => resolve(data.toString()));
   });
 }

@@ -5,10 +5,12 @@ import type { Socket } from 'node:net';
 import { createServer as createTlsServer, type Server } from 'node:tls';
 import { REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
 import { MAX_CONNECTIONS } from '../../features/lnd/limits.ts';
+import { isDuplex } from '../../features/lnd/method.ts';
 import type { LndService } from '../../features/lnd/serving/service.ts';
 import { Code, StatusError } from '../../features/lnd/status.ts';
 import { checkCaveat } from './caveats.ts';
 import { answerGrpc } from './grpc.ts';
+import { onlyRequest } from './requests.ts';
 import { answerRest, answerWebSocket } from './rest.ts';
 import { Output, type Client, type Host } from './transport.ts';
 
@@ -65,9 +67,9 @@ export class LndServer implements Host {
       await service.serve(served, {
         ...exchange,
         checkCaveat: (caveat) => checkCaveat(caveat, client.remoteAddress ?? ''),
-        read: () => {
+        read: (end) => {
           if (served.permissions.length > 0) this.#unproven.delete(keyOf(client));
-          return exchange.read();
+          return isDuplex(served) ? exchange.read(end) : onlyRequest(exchange.read(end), end);
         },
       });
       return undefined;

@@ -1,8 +1,6 @@
-/** What gRPC, REST and WebSocket share: reading a request within limits, and writing no faster than the client reads. */
-import type { Readable, Writable } from 'node:stream';
-import { REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
-import type { Hangup } from '../../common/hangup.ts';
-import { CHUNK_BYTES, MAX_REQUEST_BYTES, MAX_UNSENT_BYTES, STALL_MS } from '../../features/lnd/limits.ts';
+/** What gRPC, REST and WebSocket share: their server, and writing no faster than the client reads. */
+import type { Writable } from 'node:stream';
+import { CHUNK_BYTES, MAX_UNSENT_BYTES, STALL_MS } from '../../features/lnd/limits.ts';
 import type { Served } from '../../features/lnd/method.ts';
 import type { Exchange } from '../../features/lnd/serving/service.ts';
 import { Code, StatusError } from '../../features/lnd/status.ts';
@@ -18,31 +16,6 @@ export interface Host {
   readonly output: Output;
   /** Runs a call, and resolves with its error, if it has one. */
   serve(served: Served, client: Client, exchange: Omit<Exchange, 'checkCaveat'>): Promise<StatusError | undefined>;
-}
-
-export const tooLarge = (): StatusError =>
-  new StatusError(Code.resourceExhausted, `expected a request of at most ${MAX_REQUEST_BYTES} bytes, got more`);
-
-export const tooLate = (): StatusError =>
-  new StatusError(Code.deadlineExceeded, `expected the whole request within ${REQUEST_TIMEOUT_MS / 1_000} s`);
-
-export function readBody(source: Readable, hangup: Hangup): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    let length = 0;
-    const timer = setTimeout(() => reject(tooLate()), REQUEST_TIMEOUT_MS);
-    hangup.listeners.add(() => clearTimeout(timer));
-    source.on('data', (chunk: Buffer) => {
-      length += chunk.length;
-      if (length <= MAX_REQUEST_BYTES) return void chunks.push(chunk);
-      chunks.length = 0;
-      reject(tooLarge());
-    });
-    source.once('end', () => {
-      clearTimeout(timer);
-      resolve(Buffer.concat(chunks.splice(0)));
-    });
-  });
 }
 
 /** Writes the responses of one server, and limits how much of them waits in memory. */

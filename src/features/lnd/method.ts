@@ -66,8 +66,17 @@ interface Spec<Field extends string = string> {
   readonly removed?: { readonly number: number; readonly name: string; readonly replacedBy: Field };
 }
 
+type Request<Method extends DescMethod, Field> = Pick<
+  MessageShape<Method['input']>,
+  Field & keyof MessageShape<Method['input']>
+>;
+
 type Handler<Method extends DescMethod, Field extends FieldOf<Method['input']>, Result> = Spec<Field> & {
-  run(request: Pick<MessageShape<Method['input']>, Field & keyof MessageShape<Method['input']>>, call: Call): Result;
+  run(request: Request<Method, Field>, call: Call): Result;
+};
+
+type DuplexHandler<Method extends DescMethod, Field extends FieldOf<Method['input']>> = Spec<Field> & {
+  run(requests: AsyncIterable<Request<Method, Field>>, call: Call): AsyncIterable<Response<Method>>;
 };
 
 export interface Served extends Spec {
@@ -93,3 +102,14 @@ export const unary: <Method extends OfKind<'unary'>, const Field extends FieldOf
 export const stream: <Method extends OfKind<'server_streaming'>, const Field extends FieldOf<Method['input']> = never>(
   ...call: [Method, Route, Required, Handler<Method, Field, AsyncIterable<Response<Method>>>]
 ) => Served = declare;
+
+/**
+ * Declares a call with a stream of requests and a stream of responses. The handler starts before the first request, and
+ * the call lasts until its responses end. `requests` ends when the client half-closes or the call ends. It never throws:
+ * a request that is refused ends the call with its error.
+ */
+export const duplex: <Method extends OfKind<'bidi_streaming'>, const Field extends FieldOf<Method['input']> = never>(
+  ...call: [Method, Route, Required, DuplexHandler<Method, Field>]
+) => Served = declare;
+
+export const isDuplex = ({ method }: Served): boolean => method.methodKind === 'bidi_streaming';

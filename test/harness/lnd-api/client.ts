@@ -29,6 +29,12 @@ export interface Stream<Response> extends AsyncIterable<Response> {
   cancel(): void;
 }
 
+export interface Duplex<Request, Response> extends Stream<Response> {
+  send(request: Request): void;
+  /** Half-closes: no further request follows. */
+  end(): void;
+}
+
 export function frame(message: Uint8Array): Buffer {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(message.length, 1);
@@ -62,8 +68,16 @@ export class LndClient {
     method: Method,
     request?: MessageInitShape<Method['input']>,
   ): Stream<MessageShape<Method['output']>> {
+    const call = this.duplex(method);
+    call.send(request ?? (create(method.input) as MessageInitShape<Method['input']>));
+    call.end();
+    return call;
+  }
+
+  duplex<Method extends DescMethod>(
+    method: Method,
+  ): Duplex<MessageInitShape<Method['input']>, MessageShape<Method['output']>> {
     const stream = this.open(`/${method.parent.typeName}/${method.name}`);
-    stream.end(frame(toBinary(method.input, create(method.input, request))));
     const messages = read(stream, (bytes) => fromBinary(method.output, bytes) as MessageShape<Method['output']>);
     return {
       [Symbol.asyncIterator]: () => messages,
@@ -73,6 +87,8 @@ export class LndClient {
         for await (const message of messages) all.push(message);
         return all;
       },
+      send: (request) => void stream.write(frame(toBinary(method.input, create(method.input, request)))),
+      end: () => void stream.end(),
       cancel: () => stream.close(8),
     };
   }

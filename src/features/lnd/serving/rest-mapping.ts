@@ -146,7 +146,7 @@ const HTTP_STATUS: Readonly<Partial<Record<Code, number>>> = {
 
 export const httpStatusOf = ({ code }: StatusError): number => HTTP_STATUS[code] ?? 500;
 
-const isStream = (served: Served | undefined): boolean => served?.method.methodKind === 'server_streaming';
+const isStream = (served: Served | undefined): boolean => served !== undefined && served.method.methodKind !== 'unary';
 
 /** Some clients compare the first characters of a stream's line with `{"result":`. */
 export function responseText(served: Served, response: Message): string {

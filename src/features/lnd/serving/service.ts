@@ -21,7 +21,7 @@ import { allowOnly } from '../fields.ts';
 import { MAX_CALLS } from '../limits.ts';
 import { Turns, whileAwaited } from '../long-work.ts';
 import { Macaroons } from '../macaroons.ts';
-import type { Ask, Call, Served } from '../method.ts';
+import { isDuplex, type Ask, type Call, type Served } from '../method.ts';
 import { Code, failure, StatusError } from '../status.ts';
 import { bursts, EventFeeds, queued } from './event-feeds.ts';
 import { encoded, longListsOf } from './long-responses.ts';
@@ -48,8 +48,11 @@ export interface Exchange {
   readonly hangup: Hangup;
   /** Throws unless the call meets this condition, which a holder has added to the macaroon. */
   checkCaveat(caveat: string): void;
-  /** Is called only once the macaroon is accepted, so that an unknown client can make the node hold no request. */
-  read(): Promise<Message>;
+  /**
+   * Yields the requests, until the call's `end`. Is called only once the macaroon is accepted, so that an unknown client
+   * can make the node hold no request.
+   */
+  read(end: Hangup): AsyncIterable<Message>;
   /** Whether the client takes JSON rather than protobuf. */
   readonly isJson?: true;
   /** Resolves when the client has room for another message. A long response comes encoded. */
@@ -58,6 +61,9 @@ export interface Exchange {
 
 /** There is no token for a mesh's own macaroon, or for a call that needs no macaroon. */
 type Access = Pick<Call, 'permissions'> & { readonly token: Token | undefined };
+
+/** Runs a call until `hangup`. `fail` ends it with an error. */
+type Run = (hangup: Hangup, fail: (error: unknown) => void) => Promise<void>;
 
 type Table = Omit<CoreContract, 'getinfo' | Exclude<keyof CoreContract, keyof NodeApi>>;
 
@@ -92,7 +98,7 @@ export class LndService {
     try {
       if (this.#isClosed) throw stopping();
       const access = this.#authorize(served, exchange);
-      const run = (hangup: Hangup): Promise<void> => this.#run(served, exchange, access, hangup);
+      const run: Run = (hangup, fail) => this.#run(served, exchange, access, hangup, fail);
       await this.#whileOpen(served, access.token, run, exchange.hangup);
     } catch (error) {
       // An error can reveal a commit too.
@@ -128,7 +134,7 @@ export class LndService {
   }
 
   /** Counts the call against its token's limit while it runs. */
-  async #whileOpen(served: Served, token: Token | undefined, run: (hangup: Hangup) => Promise<void>, left: Hangup) {
+  async #whileOpen(served: Served, token: Token | undefined, run: Run, left: Hangup) {
     const holder = token?.id ?? (served.permissions.length === 0 ? 'nobody' : 'owner');
     const limit = MAX_CALLS[holder === 'nobody' ? 'withoutMacaroon' : callerOf(token) ? 'restricted' : 'fullAccess'];
     const open = this.#open.get(holder) ?? new Set();
@@ -144,7 +150,7 @@ export class LndService {
       await new Promise<void>((resolve, reject) => {
         this.#open.set(holder, open.add((end = reject)));
         left.listeners.add(resolve);
-        run(hangup).then(resolve, reject);
+        run(hangup, reject).then(resolve, reject);
       });
     } finally {
       open.delete(end);
@@ -153,12 +159,18 @@ export class LndService {
     }
   }
 
-  async #run(served: Served, exchange: Exchange, { token, permissions }: Access, hangup: Hangup): Promise<void> {
+  async #run(
+    served: Served,
+    exchange: Exchange,
+    { token, permissions }: Access,
+    ...[hangup, fail]: Parameters<Run>
+  ): Promise<void> {
     const { node, pace, up } = this.#options;
-    const request = withRemoved(served, await exchange.read());
-    allowOnly(served.method.input, request, (served.fields ?? []) as never[]);
     const caller = callerOf(token);
     const requireValid = (): void => void (token && node.tokens.valid(token.id));
+    const requests = checked(served, exchange.read(hangup), requireValid, fail);
+    const input = isDuplex(served) ? requests : (await requests.next()).value;
+    if (input === undefined) return;
     const asking = (hangup: Hangup): Ask =>
       (async (name, json) => {
         requireValid();
@@ -186,8 +198,7 @@ export class LndService {
       changes: (types, paymentHash) => bursts(hangup, this.#feeds.sourceOf(types, paymentHash)),
     };
     if (hangup.hasHappened) return;
-    requireValid();
-    const result = served.run(request as never, call);
+    const result = served.run(input as never, call);
     for await (const response of Symbol.asyncIterator in result ? result : [result]) {
       const isLong = methodKind === 'unary' && !hangup.hasHappened && longListsOf(output, response).length > 0;
       const bytes = isLong ? await whileAwaited(call, encoded(output, response, exchange.isJson === true)) : undefined;
@@ -227,6 +238,24 @@ const isOwnState = (error: unknown): boolean =>
 const callerOf = (token: Token | undefined): Token | undefined => (token?.hasFullAccess === true ? undefined : token);
 
 const stopping = (): StatusError => new StatusError(Code.unavailable, 'the node is stopping');
+
+/** A refusal ends the call here, since a handler may read its requests in a task that nothing awaits. */
+async function* checked(
+  served: Served,
+  requests: AsyncIterable<Message>,
+  requireValid: () => void,
+  fail: (error: unknown) => void,
+): AsyncGenerator<Message, void> {
+  try {
+    for await (const request of requests) {
+      allowOnly(served.method.input, withRemoved(served, request), (served.fields ?? []) as never[]);
+      requireValid();
+      yield request;
+    }
+  } catch (error) {
+    fail(error);
+  }
+}
 
 /** Moves the value of a field that lnd has removed to the list that has replaced it. */
 function withRemoved({ removed }: Served, request: Message): Message {

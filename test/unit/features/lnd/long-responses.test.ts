@@ -84,7 +84,9 @@ test("is built only after the same token's earlier one, also if a call between t
   const service = serve.mock.contexts[0] as LndService;
   const { served } = restCallOf('POST', '/v1/switch', []);
   const hangups = many(3, () => new Hangup());
-  const read = async () => create(served.method.input);
+  async function* read() {
+    yield create(served.method.input);
+  }
   const calls = hangups.map((hangup) =>
     service.serve(served, { macaroon, hangup, isJson: true, checkCaveat() {}, read, async send() {} }),
   );
