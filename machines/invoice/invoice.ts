@@ -2,6 +2,7 @@ import { createActor, type ActorRefFrom } from 'xstate';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { PaymentData } from '../../protocols/onion/payload.ts';
 import type { Msat } from '../../protocols/units.ts';
+import type { RawRecord } from '../../protocols/wire/tlv.ts';
 import type { HtlcLocation } from '../forwarding/circuit.ts';
 import type { Unexpected } from '../payment/stepping.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
@@ -20,6 +21,8 @@ export interface InvoicePart extends HtlcLocation {
   /** When the HTLC reached the invoice. Earlier versions did not store this. */
   readonly accepted?: { readonly atMs: number; readonly blockHeight: number };
   readonly amp?: AmpPart;
+  /** The payer's custom records. Absent if they equal those that the invoice itself keeps, which are usually none. */
+  readonly customRecords?: readonly RawRecord[];
 }
 
 /** A part that we have fulfilled. `isLost` is true if it then went back to the payer on chain. */

@@ -1,6 +1,8 @@
-/** Converts between the forms in which lnd and Runnel write the same value. */
 import { hexOf } from '../../../protocols/hex.ts';
+/** Converts between the forms in which lnd and Runnel write the same value. */
+import { KEYSEND_TYPE } from '../../../protocols/onion/payload.ts';
 import { toMsat, type Msat } from '../../../protocols/units.ts';
+import type { RawRecord } from '../../../protocols/wire/tlv.ts';
 import type { Node } from '../../node/node.ts';
 import { failure } from './status.ts';
 
@@ -29,4 +31,13 @@ export function amountOf(amountSat: bigint, amountMsat: bigint): Msat {
 export function hashIn(bytes: Uint8Array, kind = 'hash'): Uint8Array {
   if (bytes.length === 32) return bytes;
   throw failure(`invalid ${kind} length of ${bytes.length}, want 32`);
+}
+
+/** lnd counts the preimage of a keysend among the custom records. */
+export function lndRecordsOf(
+  records: readonly RawRecord[],
+  keysendPreimage: Uint8Array | undefined,
+): Record<string, Uint8Array> {
+  const all = keysendPreimage === undefined ? records : [...records, { type: KEYSEND_TYPE, value: keysendPreimage }];
+  return Object.fromEntries(all.map(({ type, value }) => [String(type), value]));
 }

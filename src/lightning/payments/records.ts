@@ -38,6 +38,8 @@ export interface PaymentRecord {
   /** The fees of the parts that succeeded or are in flight. */
   readonly feeMsat: Msat;
   readonly isKeysend: boolean;
+  /** The custom TLV records for the payee. If the caller gives the routes, they are those of the latest part. */
+  readonly customRecords?: readonly RawRecord[];
   /** For an AMP payment, `paymentHash` is the set id, and `preimage` is that of one part. */
   readonly isAmp?: boolean;
   /**

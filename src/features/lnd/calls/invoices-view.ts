@@ -9,7 +9,6 @@ import {
 import { hexOf } from '../../../../protocols/hex.ts';
 import * as fields from '../../../../protocols/invoice/fields.ts';
 import { splitInvoice, taggedFields } from '../../../../protocols/invoice/split.ts';
-import { KEYSEND_TYPE } from '../../../../protocols/onion/payload.ts';
 import { toSatFloor, type Msat } from '../../../../protocols/units.ts';
 import { featureBits } from '../../../../protocols/wire/features.ts';
 import { channelReader } from '../../../api/answers/payments/forwards-api.ts';
@@ -24,7 +23,7 @@ import { featuresOf } from '../feature-bits.ts';
 import { listedIdOf } from '../graph-view.ts';
 import { lndHintsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
-import { secondsOf } from '../values.ts';
+import { lndRecordsOf, secondsOf } from '../values.ts';
 
 export type LndInvoice = Exclude<MessageInitShape<typeof InvoiceSchema>, { $typeName: string }>;
 export type KnownInvoice = InvoiceDetails | ArchivedInvoice;
@@ -177,8 +176,6 @@ export class InvoiceViewer {
     // As in Runnel's own API, only a caller who may read learns about the node's channels.
     const seesChannels = isAllowed(this.#call.caller, ['read']);
     const isKeysend = invoice.invoice === undefined && terms === undefined;
-    const customRecords = Object.fromEntries(invoice.customRecords.map(({ type, value }) => [String(type), value]));
-    if (isKeysend && preimage !== undefined) customRecords[String(KEYSEND_TYPE)] = preimage;
     const isPlainKeysend = isKeysend && invoice.htlcs.length === 1 && preimage !== undefined;
     return invoice.htlcs.map(({ channelIndex, id, accepted, amp, ...htlc }) => ({
       chanId: seesChannels ? listedIdOf(this.#channelAt(channelIndex)) : 0n,
@@ -189,7 +186,7 @@ export class InvoiceViewer {
       resolveTime: secondsOf(htlc.resolvedAtMs),
       expiryHeight: htlc.cltvExpiry,
       state: HTLC_STATES[htlc.status],
-      customRecords,
+      customRecords: lndRecordsOf(htlc.customRecords ?? invoice.customRecords, isKeysend ? preimage : undefined),
       mppTotalAmtMsat: isPlainKeysend ? 0n : (invoice.totalMsat ?? paidOf(invoice)),
       ...(amp &&
         terms?.kind === 'set' && {

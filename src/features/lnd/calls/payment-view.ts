@@ -8,11 +8,11 @@ import { decodeFailure } from '../../../../protocols/onion/failures.ts';
 import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import { failedHopOf, routeView } from '../../../api/answers/payments/payment-views.ts';
 import { isBolt12 } from '../../../lightning/payments/in-turn-payments.ts';
-import type { PaymentRecord } from '../../../lightning/payments/records.ts';
+import type { PaymentRecord, ProbeRecord } from '../../../lightning/payments/records.ts';
 import { readUpdateOfFailure } from '../../../lightning/routing/graph/verified-update.ts';
 import type { Node } from '../../../node/node.ts';
 import { routeOf, type FinalRecords } from '../routes.ts';
-import { nanosecondsOf, secondsOf } from '../values.ts';
+import { lndRecordsOf, nanosecondsOf, secondsOf } from '../values.ts';
 
 const [Status, HtlcStatus, Reason] = [pb.Payment_PaymentStatus, pb.HTLCAttempt_HTLCStatus, pb.PaymentFailureReason];
 const FailureCode = pb.Failure_FailureCode;
@@ -28,9 +28,16 @@ const REASONS: Readonly<Record<string, pb.PaymentFailureReason>> = {
   chain_old: Reason.FAILURE_REASON_ERROR,
 };
 
-/** The node forgets the payee's records when a payment ends, so only the call that has sent them gives `final`. */
+/** The node forgets the payment secret when a payment ends, so only the call that has sent it gives `final`. */
 export function paymentOf(node: Node, payment: PaymentRecord, final?: FinalRecords): Init<typeof pb.PaymentSchema> {
   const { status, amountMsat, attempts, preimage, invoice = '', createdAtMs } = payment;
+  // A keysend's preimage is shown only once it has paid, since a node on the route could take the payment with it.
+  final ??= {
+    customRecords: lndRecordsOf(
+      payment.customRecords ?? [],
+      payment.isKeysend && payment.isAmp !== true ? preimage : undefined,
+    ),
+  };
   const feeMsat = sumOf(attempts.map((attempt) => (attempt.status === 'succeeded' ? attempt.route.totalFeeMsat : 0n)));
   return {
     paymentHash: hexOf(payment.paymentHash),
@@ -52,7 +59,7 @@ export function paymentOf(node: Node, payment: PaymentRecord, final?: FinalRecor
   };
 }
 
-function reasonOf({ status, failure, payee }: PaymentRecord): pb.PaymentFailureReason {
+export function reasonOf({ status, failure, payee }: PaymentRecord | ProbeRecord): pb.PaymentFailureReason {
   if (status !== 'failed' || failure === undefined) return Reason.FAILURE_REASON_NONE;
   return (
     REASONS[failure.code] ?? (failure.nodeId === payee ? Reason.FAILURE_REASON_ERROR : Reason.FAILURE_REASON_NO_ROUTE)

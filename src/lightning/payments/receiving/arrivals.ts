@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays';
 /** Finds the invoice that an incoming HTLC pays, or creates the record of a keysend payment or of an AMP set. */
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import { MAX_WAITING_AMP_HTLCS } from '../../../../machines/invoice/amp.ts';
@@ -5,6 +6,8 @@ import type { InvoicePart } from '../../../../machines/invoice/invoice.ts';
 import type { AmpRecord } from '../../../../protocols/onion/amp.ts';
 import type { FinalPayload } from '../../../../protocols/onion/payload.ts';
 import { sumOf } from '../../../../protocols/units.ts';
+import { encode } from '../../../../protocols/wire/codec.ts';
+import { rawTlvStream, type RawRecord } from '../../../../protocols/wire/tlv.ts';
 import type { Archived } from '../storage/archived.ts';
 import type { HtlcUse } from '../switch/accepted-htlcs.ts';
 import { ampInvoiceHash, ampReceiptHash, isAmpInvoiceSecret } from './amp-ids.ts';
@@ -30,6 +33,24 @@ export function partOf({ channelIndex, htlc, payload }: FinalHtlc, nowMs: number
   return amp === undefined
     ? part
     : { amp: { paymentHash, rootShare: amp.rootShare, childIndex: amp.childIndex }, ...part };
+}
+
+/** The HTLCs of one payment may bring this many bytes of custom records, which is more than 25 full onions hold. */
+export const MAX_RECORD_BYTES = 32_768;
+
+const bytesOfRecords = (records: readonly RawRecord[] = []): Uint8Array => encode(rawTlvStream, records);
+
+/** Adds the HTLC's custom records to its part. Returns undefined if the invoice has no room for them. */
+export function withRecords(
+  part: InvoicePart,
+  { customRecords = [] }: FinalPayload,
+  invoice: LiveInvoice,
+): InvoicePart | undefined {
+  if (customRecords.length + invoice.customRecords.length === 0) return part;
+  const bytes = bytesOfRecords(customRecords);
+  if (equals(bytes, bytesOfRecords(invoice.customRecords))) return part;
+  const kept = invoice.actor.data.parts.reduce((sum, each) => sum + bytesOfRecords(each.customRecords).length, 0);
+  return kept + bytes.length > MAX_RECORD_BYTES ? undefined : { customRecords, ...part };
 }
 
 /** Returns the invoice whose statechart decides about the HTLC, or undefined if the HTLC must be failed. */

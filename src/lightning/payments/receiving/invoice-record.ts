@@ -68,7 +68,7 @@ export const invoiceDetails = ({ data, preimage, isHidden }: StoredInvoice, reco
 function htlcRecords({ state, data: { taken, parts, paidAtMs }, preimage: root }: StoredInvoice): InvoiceHtlcRecord[] {
   const isHeld = state === 'collecting' || state === 'held';
   const htlcs: readonly TakenPart[] = isHeld ? parts : (taken ?? []);
-  return htlcs.map(({ channelIndex, id, amountMsat, cltvExpiry, accepted, isLost, amp }) => {
+  return htlcs.map(({ channelIndex, id, amountMsat, cltvExpiry, accepted, isLost, amp, customRecords }) => {
     const status = isHeld ? 'accepted' : isLost === true ? 'lost' : 'settled';
     const preimage = status === 'settled' && amp && root ? deriveChild(root, amp).preimage : undefined;
     return {
@@ -80,6 +80,7 @@ function htlcRecords({ state, data: { taken, parts, paidAtMs }, preimage: root }
       resolvedAtMs: status === 'settled' ? paidAtMs : undefined,
       amp: amp && { paymentHash: amp.paymentHash, childIndex: amp.childIndex, preimage },
       ...(accepted && { accepted }),
+      ...(customRecords && { customRecords }),
     };
   });
 }

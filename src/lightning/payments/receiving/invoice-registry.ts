@@ -19,7 +19,7 @@ import type { CurrentTurn } from '../switch/current-turn.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import type { HtlcResponder } from '../switch/htlc-responder.ts';
-import { invoiceFor, isCrowded, partOf, useOf, type FinalHtlc } from './arrivals.ts';
+import { invoiceFor, isCrowded, partOf, useOf, withRecords, type FinalHtlc } from './arrivals.ts';
 import { InvoiceExpiry } from './invoice-expiry.ts';
 import {
   makeInvoice,
@@ -232,9 +232,11 @@ export class InvoiceRegistry {
     const { upstream, directory, clock, jit, store } = this.#options;
     const { channelIndex, htlc, payload, sharedSecret } = final;
     const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];
-    const part = partOf(final, nowMs, blockHeight);
+    const bare = partOf(final, nowMs, blockHeight);
     const invoice = invoiceFor(final, { find: (hash) => this.#find(hash), archived: store.archived }, nowMs);
-    if (invoice === undefined) return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
+    const part = invoice && withRecords(bare, payload, invoice);
+    if (invoice === undefined || part === undefined)
+      return upstream.fail(bare, sharedSecret, unknownDetails(bare, blockHeight));
     const isNew = !this.#live.has(invoice.key);
     if (isNew) this.#add(invoice);
     invoice.partSecrets.set(htlcKey(part), sharedSecret);

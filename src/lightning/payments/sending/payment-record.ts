@@ -9,6 +9,7 @@ type Stored = Omit<StoredPayment, 'partSecrets'>;
 /** Converts a stored payment to the format used in API responses and events. */
 export function paymentRecord(payment: Stored): PaymentRecord {
   const { state, data, isKeysend, refundOf, learnt, search } = payment;
+  const customRecords = search.details?.customRecords;
   const attempts = data.parts.map((part) => attemptOf(part, search, learnt.get(part.number)));
   return {
     paymentIndex: payment.paymentIndex,
@@ -21,6 +22,7 @@ export function paymentRecord(payment: Stored): PaymentRecord {
     attempts,
     ...common(payment),
     ...(search.request.circular === true && { isTransfer: true }),
+    ...(customRecords && !search.areRecordsErased && { customRecords }),
     ...(search.amp && { isAmp: true }),
     ...((search.guided || (search.amp && state === 'succeeded')) && { amountMsat: deliveredMsat(attempts) }),
   };

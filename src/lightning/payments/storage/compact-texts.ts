@@ -6,6 +6,7 @@ import type { Route, RouteHop } from '../../../../machines/payment/route.ts';
 import { bytesToWords } from '../../../../protocols/invoice/words.ts';
 import { decodeJson, encodeJson, JsonError } from '../../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { RawRecord } from '../../../../protocols/wire/tlv.ts';
 import { InvalidValue } from '../../../common/storage/damaged-rows.ts';
 import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
 import type { Finding } from '../../routing/liquidity/findings.ts';
@@ -109,14 +110,15 @@ export function readFindings(text: string, { hops }: Route): Finding[] {
 }
 
 /**
- * The part of a `PaymentSearch` that we keep once the payment has completed. For the final hop's TLV records, we keep
- * only the sizes, because the API does not need the values.
+ * The part of a `PaymentSearch` that we keep once the payment has completed. Of the final hop's secrets and
+ * metadata, we keep only the sizes, because the API does not need the values.
  */
 interface EndedSearch {
   readonly secret?: number | undefined;
   readonly metadata?: number | undefined;
   readonly preimage?: number | undefined;
-  readonly records?: readonly (readonly [type: bigint, size: number])[] | undefined;
+  /** Earlier versions kept only the size of each value. */
+  readonly records?: readonly (readonly [type: bigint, value: Uint8Array | number])[] | undefined;
   readonly circular?: boolean | undefined;
   readonly paysCallersInvoice?: boolean | undefined;
   readonly guided?: PaymentSearch['guided'] | undefined;
@@ -130,14 +132,14 @@ const mapValues = <From, To>(items: Readonly<Record<number, From>>, map: (item: 
   Object.fromEntries(Object.entries(items).map(([number, item]) => [number, map(item)]));
 
 export function endedSearchText(
-  { details, request, paysCallersInvoice, guided, amp }: PaymentSearch,
+  { details, request, paysCallersInvoice, guided, amp, areRecordsErased }: PaymentSearch,
   routes: readonly Route[],
 ): string {
   return encodeJson({
     secret: details.paymentSecret?.length,
     metadata: details.paymentMetadata?.length,
     preimage: details.keysendPreimage?.length,
-    records: details.customRecords?.map(({ type, value }) => [type, value.length] as const),
+    records: details.customRecords?.map(({ type, value }) => [type, areRecordsErased ? value.length : value] as const),
     circular: request.circular,
     paysCallersInvoice,
     guided,
@@ -146,9 +148,15 @@ export function endedSearchText(
   } satisfies EndedSearch);
 }
 
+function readRecord([type, value]: NonNullable<EndedSearch['records']>[number]): RawRecord {
+  if (typeof type !== 'bigint' || !(typeof value === 'number' || value instanceof Uint8Array))
+    throw new InvalidValue('one of its custom records is invalid');
+  return { type, value: typeof value === 'number' ? new Uint8Array(value) : value };
+}
+
 /**
  * Decodes a stored `PaymentSearch`. Once a payment has completed, we stop storing its limits and the values of the
- * final hop's TLV records. This function fills those missing fields with zeros.
+ * final hop's secrets. This function fills those missing fields with zeros.
  */
 export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;
@@ -161,6 +169,7 @@ export function readSearch(text: string, payee: NodeId, amountMsat: Msat): Payme
     maxParts: 1,
     ...(paysCallersInvoice && { paysCallersInvoice }),
     ...(guided && { guided }),
+    ...(typeof records?.[0]?.[1] === 'number' && { areRecordsErased: true }),
     ...(amp && {
       amp: { root: erased, children: mapValues(amp, (paymentHash) => ({ paymentHash, rootShare: erased })) },
     }),
@@ -168,7 +177,7 @@ export function readSearch(text: string, payee: NodeId, amountMsat: Msat): Payme
       ...(secret !== undefined && { paymentSecret: new Uint8Array(secret) }),
       ...(metadata !== undefined && { paymentMetadata: new Uint8Array(metadata) }),
       ...(preimage !== undefined && { keysendPreimage: new Uint8Array(preimage) }),
-      ...(records && { customRecords: records.map(([type, size]) => ({ type, value: new Uint8Array(size) })) }),
+      ...(records && { customRecords: records.map(readRecord) }),
     },
     request: { payee, amountMsat, ...limits, ...(circular && { circular }), ...(paths && { blindedPaths: paths }) },
   };

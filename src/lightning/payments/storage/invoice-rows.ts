@@ -59,6 +59,7 @@ interface PartRow {
   readonly accepted_ms: number | null;
   readonly accepted_height: number | null;
   readonly amp: Uint8Array | null;
+  readonly custom_records: Uint8Array | null;
 }
 
 /** Only an invoice in one of these states has HTLCs. */
@@ -118,6 +119,7 @@ function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice 
     cltvExpiry: part.cltv_expiry,
     ...(part.accepted_ms !== null && { accepted: { atMs: part.accepted_ms, blockHeight: part.accepted_height ?? 0 } }),
     ...(part.amp !== null && { amp: decode(ampPartCodec, part.amp) }),
+    ...(part.custom_records !== null && { customRecords: decode(rawTlvStream, part.custom_records) }),
   }));
   return {
     state: row.state,

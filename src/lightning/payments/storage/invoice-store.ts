@@ -323,8 +323,8 @@ export class InvoiceStore {
   #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {
     this.#database.run(
       `INSERT OR REPLACE INTO invoice_parts (channel_index, htlc_u64, payment_hash, amount_msat, amt_to_forward_msat, cltv_expiry,
-         shared_secret, accepted_ms, accepted_height, amp)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+         shared_secret, accepted_ms, accepted_height, amp, custom_records)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       part.channelIndex,
       u64(part.id),
       paymentHash,
@@ -335,6 +335,7 @@ export class InvoiceStore {
       part.accepted?.atMs,
       part.accepted?.blockHeight,
       part.amp && encode(ampPartCodec, part.amp),
+      part.customRecords && encode(rawTlvStream, part.customRecords),
     );
   }
 }

@@ -45,6 +45,8 @@ export interface PaymentSearch {
   /** Set if the caller gives the routes. `keys` has the idempotency key of each part, or null. */
   readonly guided?: { readonly keys: readonly (string | null)[] };
   readonly amp?: AmpShares;
+  /** Set if the custom records in `details` are only zeros of the right sizes: see `EndedSearch`. */
+  readonly areRecordsErased?: true;
 }
 
 /**

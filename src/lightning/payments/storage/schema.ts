@@ -329,4 +329,5 @@ export const paymentsMigrations: readonly Migration[] = [
   },
   transfersMigration,
   indexesMigration,
+  { name: 'custom records of HTLCs', sql: 'ALTER TABLE invoice_parts ADD COLUMN custom_records BLOB;' },
 ];

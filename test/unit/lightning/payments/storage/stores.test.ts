@@ -314,7 +314,7 @@ describe('the compact texts', () => {
     ]);
   });
 
-  it('keep of an ended search only the sizes of its secrets, and the blinded paths that were tried', () => {
+  it('keep of an ended search only the sizes of its secrets, its custom records, and the blinded paths that were tried', () => {
     const detailsOf = (byte: number) => ({
       paymentSecret: filled(byte),
       paymentMetadata: filled(byte, 3),
@@ -329,7 +329,7 @@ describe('the compact texts', () => {
     const limits = { blockHeight: 0, finalCltvDelta: 0, maxFeeMsat: 0n, maxTotalCltvDelta: 0 };
     expect(readSearch(text, PAYEE, 9n)).toEqual({
       maxParts: 1,
-      details: detailsOf(0),
+      details: { ...detailsOf(0), customRecords: detailsOf(7).customRecords },
       request: { payee: PAYEE, amountMsat: 9n, ...limits, circular: true, blindedPaths: [{ index: 1 }] },
     });
     expect([readSearch('{}', PAYEE, 9n).details, readSearch('{"request":{}}', PAYEE, 9n).maxParts]).toEqual([{}, 1]);
