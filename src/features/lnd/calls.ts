@@ -1,3 +1,4 @@
+import { backupCalls } from './calls/backups.ts';
 /** The one table of the calls that Runnel serves. */
 import { blockCalls } from './calls/blocks.ts';
 import { channelChangeCalls } from './calls/channels-changes.ts';
@@ -6,8 +7,13 @@ import { forwardingCalls } from './calls/forwarding.ts';
 import { graphCalls } from './calls/graph.ts';
 import { infoCalls } from './calls/info.ts';
 import { invoiceCalls } from './calls/invoices.ts';
+import { missionControlCalls } from './calls/mission-control.ts';
+import { removedPaymentCalls } from './calls/payments-removed.ts';
 import { paymentCalls } from './calls/payments.ts';
 import { peerCalls } from './calls/peers.ts';
+import { sharedKeyCalls } from './calls/shared-key.ts';
+import { towerCalls } from './calls/towers.ts';
+import { walletKitCalls } from './calls/wallet-kit.ts';
 import { walletCalls } from './calls/wallet.ts';
 import type { Served } from './method.ts';
 
@@ -15,11 +21,17 @@ export const calls: readonly Served[] = [
   ...infoCalls,
   ...invoiceCalls,
   ...paymentCalls,
+  ...removedPaymentCalls,
+  ...missionControlCalls,
   ...channelCalls,
   ...channelChangeCalls,
   ...blockCalls,
   ...peerCalls,
   ...walletCalls,
+  ...walletKitCalls,
+  ...sharedKeyCalls,
+  ...backupCalls,
+  ...towerCalls,
   ...graphCalls,
   ...forwardingCalls,
 ];

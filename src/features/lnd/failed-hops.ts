@@ -23,3 +23,5 @@ export function noteFailure({ node, caller }: Call, attempt: PaymentRecord['atte
 
 export const failedHopsOf = ({ node, caller }: Call): ExcludedDirection[] =>
   failures.get(node)?.filter((each) => each.tokenId === caller?.id && each.untilMs > node.options.clock.now()) ?? [];
+
+export const forgetFailedHops = (node: Call['node']): void => void failures.delete(node);

@@ -14,6 +14,7 @@ export const OWNER_ID = 0;
 export const ALL_PERMISSIONS: readonly Permission[] = [
   ...ENTITIES.flatMap((entity) => [`${entity}:read`, `${entity}:write`] as const),
   'macaroon:generate',
+  'signer:generate',
 ];
 
 /** Each permission is `entity:action`. The token's id takes the place of lnd's root key id. */

@@ -49,7 +49,7 @@ type Response<Method extends DescMethod> = MessageInitShape<Method['output']>;
 export type FieldOf<Message extends DescMessage> = Exclude<keyof MessageShape<Message>, `$${string}`> & string;
 
 /** A route of lnd's REST API, such as `GET /v1/invoice/{r_hash_str}`. A POST has the request as its body. */
-type Route = `${'GET' | 'POST' | 'GET,POST' | 'DELETE'} /${string}`;
+type Route = `${'GET' | 'POST' | 'GET,POST' | 'DELETE'} /${string}` | 'none';
 
 /** The permissions that lnd requires of a macaroon. A call with `none` needs no macaroon. */
 type Required = Permission | readonly Permission[] | 'none';

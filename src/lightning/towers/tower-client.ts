@@ -1,4 +1,5 @@
 import type { LiveChannel } from '../channels/live-channel.ts';
+import type { Session } from './lnd/session-store.ts';
 import type { TowerCheck } from './tower-store.ts';
 
 /**
@@ -54,6 +55,8 @@ export interface TowerClient {
    * tower all revocation secrets at any time.
    */
   readonly gaps?: TowerGaps;
+  /** Only a third-party tower has sessions. */
+  sessions?(): Session[];
   /**
    * Whether the tower could punish every commitment that the peer has revoked in this channel. A state counts as
    * covered even if its upload is still in progress.

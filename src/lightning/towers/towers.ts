@@ -22,6 +22,7 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { TowerClientOptions } from './client-options.ts';
 import { LndTowerClient } from './lnd/lnd-client.ts';
 import { RevokedStates } from './lnd/revoked-states.ts';
+import type { Session } from './lnd/session-store.ts';
 import { OwnTowerClient } from './own/own-client.ts';
 import { hasLostState, type LinkStatus, type TowerGaps, type TowerClient } from './tower-client.ts';
 import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
@@ -43,6 +44,7 @@ export interface TowerStanding extends TowerRecord, LinkStatus {
   readonly awaySinceMs: number | undefined;
   readonly lastCheck: TowerCheck | undefined;
   readonly gaps: TowerGaps | undefined;
+  readonly sessions: () => Session[];
   readonly covers: (channel: LiveChannel) => boolean;
 }
 
@@ -222,6 +224,7 @@ export class Towers {
       awaySinceMs: alarms.awaySinceMs,
       lastCheck: this.#store.lastCheck(tower.id),
       gaps: link.gaps,
+      sessions: () => link.sessions?.() ?? [],
       covers: (channel) => !hasLostState(channel) && link.covers(channel),
     };
   }

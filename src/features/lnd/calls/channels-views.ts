@@ -32,7 +32,7 @@ export const isListedOpen = ({ lifecycle, data }: LiveChannel): boolean =>
 export const isActive = ({ lifecycle, value, isFunded }: LiveChannel): boolean =>
   lifecycle === 'normal' && value.connection === 'online' && isFunded;
 
-export const pointTextOf = ({ funding }: ChannelData): string =>
+export const pointTextOf = ({ funding }: Pick<ChannelData, 'funding'>): string =>
   funding === undefined ? '' : `${displayTxid(funding.txid)}:${funding.outputIndex}`;
 
 export const channelAt = ({ channels }: Node, point: string): LiveChannel | undefined =>
@@ -41,7 +41,7 @@ export const channelAt = ({ channels }: Node, point: string): LiveChannel | unde
     ({ data }) => data,
   )[0];
 
-export const channelPointOf = ({ funding }: ChannelData): Init<typeof pb.ChannelPointSchema> => ({
+export const channelPointOf = ({ funding }: Pick<ChannelData, 'funding'>): Init<typeof pb.ChannelPointSchema> => ({
   fundingTxid: { case: 'fundingTxidBytes', value: funding?.txid ?? new Uint8Array() },
   outputIndex: funding?.outputIndex ?? 0,
 });

@@ -22,7 +22,7 @@ import { recordsOf, routeOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
 import { amountOf, defaultFinalDelta } from '../values.ts';
 
-function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
+export function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
   const { case: kind, value = 0n } = feeLimit?.limit ?? {};
   if (value < 0n) throw unsupported('fee_limit', 'give a limit of at least 0');
   if (kind === undefined) return amountMsat <= 1_000_000n ? amountMsat : amountMsat / 20n;

@@ -19,7 +19,7 @@ const API = { major: 0, minor: 21, patch: 0, preRelease: 'beta' };
 const API_VERSION = `${API.major}.${API.minor}.${API.patch}-${API.preRelease}`;
 const commitOf = ({ options }: Node): string => `runnel-${options.version}`;
 
-/** Clients refuse to start unless lnd was built with these. `signrpc` is left out, since none of its calls is served. */
+/** Clients refuse to start unless lnd was built with these. Those that ask for `signrpc` sign with it, which is not served. */
 const BUILD_TAGS = ['walletrpc', 'chainrpc', 'invoicesrpc', 'routerrpc'];
 
 const MAX_PERMISSIONS = 100;

@@ -38,7 +38,7 @@ export interface Order {
   begin(): Promise<Output<'pay'>>;
 }
 
-const MAX_TIMEOUT_SECONDS = 240;
+export const MAX_TIMEOUT_SECONDS = 240;
 const SPLITTING = [FeatureBit.MPP_REQ, FeatureBit.MPP_OPT, FeatureBit.AMP_REQ, FeatureBit.AMP_OPT];
 
 const ifAny = <Item>(items: Item[]): Item[] | undefined => (items.length === 0 ? undefined : items);

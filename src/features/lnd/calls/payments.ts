@@ -6,7 +6,7 @@
  * - The codes INVALID_ARGUMENT and PERMISSION_DENIED come only from a call that has started nothing.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { Lightning, type PaymentSchema } from 'lightning/generated/lightning_pb.js';
+import { Lightning, type PaymentSchema, type Route } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { matchesState } from 'xstate';
 import { RunnelError } from '../../../../protocols/errors.ts';
@@ -33,6 +33,9 @@ const starting = new WeakMap<Node, Map<string, Set<Promise<unknown>>>>();
 /** A token that may not read sees only the payments that it made. */
 const ownOf = ({ caller }: Call): number | undefined => (isAllowed(caller, ['read']) ? undefined : caller?.id);
 
+/** After any failure, the caller may send again with the same hash, which is all that `skip_temp_err` asks for. */
+export const ROUTE_FIELDS = ['paymentHash', 'route', 'skipTempErr'] as const;
+
 export const paymentCalls: readonly Served[] = [
   stream(Router.method.sendPaymentV2, 'POST /v2/router/send', 'offchain:write', {
     needs: ['pay'],
@@ -47,25 +50,8 @@ export const paymentCalls: readonly Served[] = [
   }),
   unary(Router.method.sendToRouteV2, 'POST /v2/router/route/send', 'offchain:write', {
     needs: ['pay'],
-    // After any failure, the caller may send again with the same hash, which is all that `skip_temp_err` asks for.
-    fields: ['paymentHash', 'route', 'skipTempErr'],
-    async run({ paymentHash: hash, route }, call) {
-      const [given, target] = [givenRouteOf(call.node, route), hexOf(hashIn(hash))];
-      const [first, last] = [given.route.hops[0], route?.hops.at(-1)];
-      const maxFeeMsat = BigInt(first?.amountMsat ?? 0) - (last?.amtToForwardMsat ?? 0n);
-      const input = { target, ...given, maxFeeMsat: `${maxFeeMsat < 0n ? 0n : maxFeeMsat}` };
-      const { attempt } = await start(call.node, target, () => call.begin('sendroute', input));
-      let begun: PaymentRecord | undefined;
-      for await (const _ of call.changes(['payment'], target)) {
-        const payment = find(call, target);
-        if (payment.paymentIndex !== (begun ??= payment).paymentIndex || attempt >= payment.attempts.length)
-          throw failure('another call is paying this hash now: TrackPaymentV2 shows the outcome');
-        if (payment.attempts[attempt]?.status === 'inFlight') continue;
-        noteFailure(call, payment.attempts[attempt]);
-        return attemptOf(call.node, payment, attempt, last);
-      }
-      throw failure('the call has ended, and the payment goes on');
-    },
+    fields: ROUTE_FIELDS,
+    run: sendToRoute,
   }),
   stream(Router.method.trackPaymentV2, 'GET /v2/router/track/{payment_hash}', 'offchain:read', {
     needs: ['read', 'pay'],
@@ -116,8 +102,34 @@ export const paymentCalls: readonly Served[] = [
   }),
 ];
 
+/** Sends one part over the caller's route, and returns that attempt once it has ended. */
+export async function sendToRoute(
+  { paymentHash: hash, route }: { paymentHash: Uint8Array; route?: Route | undefined },
+  call: Call,
+): Promise<ReturnType<typeof attemptOf>> {
+  const [given, target] = [givenRouteOf(call.node, route), hexOf(hashIn(hash))];
+  const [first, last] = [given.route.hops[0], route?.hops.at(-1)];
+  const maxFeeMsat = BigInt(first?.amountMsat ?? 0) - (last?.amtToForwardMsat ?? 0n);
+  const input = { target, ...given, maxFeeMsat: `${maxFeeMsat < 0n ? 0n : maxFeeMsat}` };
+  const { attempt } = await start(call.node, target, () => call.begin('sendroute', input));
+  let begun: PaymentRecord | undefined;
+  for await (const _ of call.changes(['payment'], target)) {
+    const payment = find(call, target);
+    if (payment.paymentIndex !== (begun ??= payment).paymentIndex || attempt >= payment.attempts.length)
+      throw failure('another call is paying this hash now: TrackPaymentV2 shows the outcome');
+    if (payment.attempts[attempt]?.status === 'inFlight') continue;
+    noteFailure(call, payment.attempts[attempt]);
+    return attemptOf(call.node, payment, attempt, last);
+  }
+  throw failure('the call has ended, and the payment goes on');
+}
+
 /** Starts a payment, and words the refusals that clients compare as lnd does. */
-async function start<Begun extends Output<'pay'>>(node: Node, hash = '', begin: () => Promise<Begun>): Promise<Begun> {
+export async function start<Begun extends Output<'pay'>>(
+  node: Node,
+  hash = '',
+  begin: () => Promise<Begun>,
+): Promise<Begun> {
   const byHash = starting.get(node) ?? new Map<string, Set<Promise<unknown>>>();
   const [beginning, all] = [begin(), byHash.get(hash) ?? new Set<Promise<unknown>>()];
   starting.set(node, byHash.set(hash, all.add(beginning)));
@@ -139,7 +151,7 @@ async function start<Begun extends Output<'pay'>>(node: Node, hash = '', begin: 
   }
 }
 
-const alreadyPaid = (): StatusError => new StatusError(Code.alreadyExists, 'invoice is already paid');
+export const alreadyPaid = (): StatusError => new StatusError(Code.alreadyExists, 'invoice is already paid');
 
 /** The HTLCs that are in flight cannot be canceled, so the payment may still succeed. */
 function cancelOnHangup({ node, hangup }: Call, hash: string): void {
@@ -167,7 +179,12 @@ function find(call: Call, hash: string): PaymentRecord {
 }
 
 /** Yields the states of a payment until it ends. */
-async function* follow(call: Call, hash: string, onlyEnd: boolean, final?: FinalRecords): AsyncIterable<Payment> {
+export async function* follow(
+  call: Call,
+  hash: string,
+  onlyEnd: boolean,
+  final?: FinalRecords,
+): AsyncIterable<Payment> {
   let told: string | undefined;
   for await (const _ of call.changes(['payment'], hash)) {
     const payment = find(call, hash);
@@ -176,4 +193,19 @@ async function* follow(call: Call, hash: string, onlyEnd: boolean, final?: Final
     if (!onlyEnd && progress !== told) yield paymentOf(call.node, payment, final);
     told = progress;
   }
+}
+
+/** Waits until no payment with this hash is in flight, and returns the one that has ended, whoever has made it. */
+export async function outcomeOf({ node, changes }: Call, hash: string): Promise<PaymentRecord | undefined> {
+  for await (const _ of changes(['payment'], hash)) {
+    await Promise.allSettled(starting.get(node)?.get(hash) ?? []);
+    try {
+      const payment = node.payments.getPayment(bytesOf(hash));
+      if (payment.status !== 'inFlight') return payment;
+    } catch (error) {
+      if (error instanceof RunnelError && /^payment_(unknown|archived)$/.test(error.code)) return undefined;
+      throw error;
+    }
+  }
+  throw failure('the call has ended, and the payment goes on');
 }

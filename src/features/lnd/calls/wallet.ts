@@ -33,7 +33,7 @@ import {
 type RpcTransaction = Init<typeof pb.TransactionSchema>;
 
 /** Runnel's wallet is what lnd calls the default account. */
-function checkAccount(account: string): void {
+export function checkAccount(account: string): void {
   if (account !== '' && account !== 'default') throw failure(`account name '${account}' not found`);
 }
 
@@ -85,7 +85,7 @@ function transactionOf({ wallet, options }: Node, movement: Movement, blockHash:
   };
 }
 
-async function transactionsOf(node: Node, movements: readonly Movement[]): Promise<RpcTransaction[]> {
+export async function transactionsOf(node: Node, movements: readonly Movement[]): Promise<RpcTransaction[]> {
   const untimed = movements.flatMap(({ blockHeight, blockTimeMs }) => (blockTimeMs === undefined && blockHeight) || []);
   await readBlockTimes(node, false, [...new Set(untimed)]);
   const hashes = new Map<number | undefined, string>();
@@ -107,7 +107,7 @@ const hashAt = ({ options }: Node, height: number): Promise<string> =>
   );
 
 /** Returns the history, oldest first. */
-const historyOf = ({ wallet }: Node, txids?: readonly DisplayTxid[]): Movement[] =>
+export const historyOf = ({ wallet }: Node, txids?: readonly DisplayTxid[]): Movement[] =>
   [
     ...wallet.deposits.movements().filter(({ txid }) => txids?.includes(txid) !== false),
     ...wallet.history.page({ limit: 2 ** 31, offset: 0, txids }).movements,

@@ -15,13 +15,24 @@ export function bursts<Item>(hangup: Hangup, source: Source<Item>, keep?: (item:
     isDue = true;
     wake();
   };
-  if (!hangup.hasHappened) hangup.listeners.add(source(listener)).add(() => wake());
+  const unsubscribe = hangup.hasHappened ? undefined : source(listener);
+  function end(): void {
+    hangup.listeners.delete(end);
+    unsubscribe?.();
+    wake();
+  }
+  hangup.listeners.add(end);
   return (async function* () {
-    while (!hangup.hasHappened) {
-      if (isDue) {
-        isDue = false;
-        yield;
-      } else await new Promise<void>((resolve) => (wake = resolve));
+    try {
+      while (!hangup.hasHappened) {
+        if (isDue) {
+          isDue = false;
+          yield;
+        } else await new Promise<void>((resolve) => (wake = resolve));
+      }
+    } finally {
+      // One stream of requests may follow any number of payments in turn.
+      if (!hangup.hasHappened) end();
     }
   })();
 }

@@ -184,6 +184,17 @@ export class MissionControl {
     }
   }
 
+  /** Forgets all that attempts have taught. */
+  forget(): void {
+    const [edges, nodeIds] = [Array.from(this.#bounds.keys(), edgeOf), [...this.#nodeFailures.keys()]];
+    this.#bounds.clear();
+    this.#nodeFailures.clear();
+    for (const listener of this.#listeners) {
+      for (const edge of edges) listener.directionLearned(edge, undefined);
+      for (const nodeId of nodeIds) listener.nodeLearned(nodeId, undefined);
+    }
+  }
+
   /** Returns undefined if nothing is known of the direction. */
   boundsOf(edge: ChannelDirection): LiquidityBounds | undefined {
     return this.#bounds.get(directionKeyOf(edge));

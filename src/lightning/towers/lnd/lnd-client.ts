@@ -10,7 +10,7 @@ import { ClosedSessions } from './closed-sessions.ts';
 import type { LndOptions } from './lnd-options.ts';
 import type { RevokedStates } from './revoked-states.ts';
 import { BATCH_SIZE, SessionRunner } from './session-runner.ts';
-import { SessionStore } from './session-store.ts';
+import { SessionStore, type Session } from './session-store.ts';
 
 /** A tower counts as lagging once a state has been unacknowledged for this long. */
 const LAG_MS = 10_000;
@@ -68,6 +68,10 @@ export class LndTowerClient implements TowerClient {
       earlierChannels: gaps.filter(({ earlierStates }) => earlierStates > 0).length,
       lostChannels: gaps.filter(({ hasLost }) => hasLost).length,
     };
+  }
+
+  sessions(): Session[] {
+    return this.#options.sessions.all(Number.MAX_SAFE_INTEGER);
   }
 
   covers(channel: LiveChannel): boolean {

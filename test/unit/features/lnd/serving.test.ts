@@ -168,9 +168,9 @@ describe('macaroons', () => {
 describe('gRPC', () => {
   test('names a call that is not served as lnd names an unknown one', async () => {
     const empty = frame(new Uint8Array());
-    await expect(raw('/signrpc.Signer/SignMessage', empty)).rejects.toMatchObject({
+    await expect(raw('/autopilotrpc.Autopilot/Status', empty)).rejects.toMatchObject({
       code: 12,
-      message: 'unknown service signrpc.Signer',
+      message: 'unknown service autopilotrpc.Autopilot',
     });
     await expect(raw('/lnrpc.Lightning/StopDaemon', empty)).rejects.toThrow(
       'unknown method StopDaemon for service lnrpc.Lightning',
