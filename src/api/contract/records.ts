@@ -16,8 +16,8 @@ export const recordsToSend = z
   .optional()
   .meta({
     description:
-      'Custom TLV records for the payee, separated by commas: types from 65536, values in hex, at most 1000 bytes in ' +
-      'total',
+      'Custom TLV records for the payee, separated by commas: types from 65536, values in hex, at most 1260 bytes in ' +
+      'total. The more bytes, the fewer hops fit into the onion',
   });
 
 /** The records that came with a payment. */

@@ -52,9 +52,9 @@ export function routeOf(node: Node, route: RouteView, final: FinalRecords = {}):
 }
 
 // Clients send back the routes that they were given. The fees, the capacity and the amounts in sat only describe such
-// a route, and every payload is TLV, so lnd does not read these fields either.
-const DESCRIBE_ROUTE = ['totalFees', 'totalFeesMsat', 'totalAmt', 'firstHopAmountMsat'] as const;
-const DESCRIBE_HOP = ['chanCapacity', 'amtToForward', 'fee', 'feeMsat', 'tlvPayload'] as const;
+// a route, and every payload is TLV, so lnd does not read these fields either. Nor does it read the metadata.
+const DESCRIBE_ROUTE = ['totalFees', 'totalFeesMsat', 'totalAmt', 'firstHopAmountMsat', 'customChannelData'] as const;
+const DESCRIBE_HOP = ['chanCapacity', 'amtToForward', 'fee', 'feeMsat', 'tlvPayload', 'metadata'] as const;
 const HOP_FIELDS = ['chanId', 'pubKey', 'expiry', 'amtToForwardMsat', ...DESCRIBE_HOP] as const;
 
 /** Returns a route as the method `sendroute` takes it. Throws unless Runnel would send exactly this route. */

@@ -1,8 +1,9 @@
-import { hexOf } from '../../../protocols/hex.ts';
 /** Converts between the forms in which lnd and Runnel write the same value. */
+import { hexOf } from '../../../protocols/hex.ts';
 import { KEYSEND_TYPE } from '../../../protocols/onion/payload.ts';
 import { toMsat, type Msat } from '../../../protocols/units.ts';
 import type { RawRecord } from '../../../protocols/wire/tlv.ts';
+import { MAX_HTLC_CLTV } from '../../lightning/routing/route-request.ts';
 import type { Node } from '../../node/node.ts';
 import { failure } from './status.ts';
 
@@ -11,6 +12,14 @@ export const MAX_CLTV_DELTA = 1_032;
 /** As in lnd, the final CLTV delta of invoices and routes defaults to the delta with which the node forwards. */
 export const defaultFinalDelta = ({ options }: Node): number =>
   Math.min(options.forwardingPolicy.cltvExpiryDelta, MAX_CLTV_DELTA);
+
+/** Returns the limit on a route's total CLTV delta. Boltz's backend looks for the text of the second error. */
+export function checkCltvLimit(cltvLimit: number, finalDelta: number): number {
+  const limit = cltvLimit >>> 0 || MAX_HTLC_CLTV;
+  if (limit > MAX_HTLC_CLTV) throw failure(`total time lock of ${limit} exceeds max allowed ${MAX_HTLC_CLTV}`);
+  if (limit <= finalDelta) throw failure(`cltv limit ${limit} should be greater than ${finalDelta}`);
+  return limit;
+}
 
 export const networkOf = (chainName: string): string => ({ main: 'mainnet', test: 'testnet' })[chainName] ?? chainName;
 

@@ -6,7 +6,7 @@ import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { isBeforeClose, isPendingOpen, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-import { displayHash, txidOf } from '../../../../protocols/hex.ts';
+import { txidOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import { awaitBroadcast } from '../../../api/answers/channels/await-broadcast.ts';
 import { FUNDING_SCRIPT } from '../../../api/answers/channels/open-plan.ts';
@@ -17,33 +17,39 @@ import { findChannel } from '../../../api/answers/refs/find-channel.ts';
 import { coreContract } from '../../../api/contract.ts';
 import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { Node } from '../../../node/node.ts';
-import { allowOnly } from '../fields.ts';
 import { stream, unary, type Call, type Served } from '../method.ts';
 import { failure, unsupported } from '../status.ts';
 import { hexIfSet } from '../values.ts';
 import { channelAt, channelPointOf } from './channels-views.ts';
 import { fullNodeId } from './peers.ts';
-import { checkSpendingAll, checkUtxoTerms, chosenOf, dryRun, FEE_FIELDS, feerateOf } from './wallet-terms.ts';
+import { allOf, checkUtxoTerms, chosenOf, dryRun, FEE_FIELDS, feerateOf, outpointTextOf } from './wallet-terms.ts';
 
 const OPEN_FIELDS = [
   ...(['nodePubkey', 'nodePubkeyString', 'localFundingAmount', 'fundMax', 'pushSat', 'private', 'zeroConf'] as const),
   ...(['minConfs', 'spendUnconfirmed', 'outpoints', 'closeAddress', 'baseFee', 'useBaseFee', 'feeRate'] as const),
   ...(['useFeeRate', 'minHtlcMsat', 'remoteCsvDelay', 'commitmentType', 'scidAlias'] as const),
+  ...(['remoteMaxHtlcs', 'maxLocalCsv'] as const),
   ...FEE_FIELDS,
 ] as const;
 type OpenRequest = Pick<pb.OpenChannelRequest, (typeof OPEN_FIELDS)[number]>;
 
 /** Runnel takes these terms from its settings, so a request may only repeat them. */
 function checkFixedTerms({ options, opener, peers }: Node, nodeId: string, request: OpenRequest): void {
-  const { minHtlcMsat, remoteCsvDelay, commitmentType, scidAlias } = request;
-  const { htlcMinimumMsat } = options.channelPolicy;
+  const { minHtlcMsat, remoteCsvDelay, commitmentType, scidAlias, remoteMaxHtlcs, maxLocalCsv } = request;
+  const { htlcMinimumMsat, maxAcceptedHtlcs, maxToSelfDelay } = options.channelPolicy;
   const delay = options.toSelfDelays?.get(nodeId) ?? options.channelPolicy.toSelfDelay;
   if (minHtlcMsat !== 0n && minHtlcMsat !== htlcMinimumMsat)
     throw unsupported('min_htlc_msat', `the setting channel.htlc_minimum_msat makes it ${htlcMinimumMsat}`);
   if (remoteCsvDelay !== 0 && remoteCsvDelay !== delay)
     throw unsupported('remote_csv_delay', `the setting channel.to_self_delay makes it ${delay}`);
+  if (remoteMaxHtlcs !== 0 && remoteMaxHtlcs !== maxAcceptedHtlcs)
+    throw unsupported('remote_max_htlcs', `the setting channel.max_accepted_htlcs makes it ${maxAcceptedHtlcs}`);
+  if (maxLocalCsv !== 0 && maxLocalCsv < maxToSelfDelay)
+    throw unsupported('max_local_csv', `the node accepts a delay of up to ${maxToSelfDelay} blocks`);
+  // lnd reads `scid_alias` only together with a commitment type.
+  if (commitmentType === pb.CommitmentType.UNKNOWN_COMMITMENT_TYPE) return;
   const type = opener.isZeroFeeWith(nodeId) ? undefined : pb.CommitmentType.ANCHORS;
-  if (commitmentType !== pb.CommitmentType.UNKNOWN_COMMITMENT_TYPE && commitmentType !== type)
+  if (commitmentType !== type)
     throw unsupported('commitment_type', `this channel would have ${type ? 'anchors' : 'zero-fee commitments'}`);
   const hasAliases = hasNegotiated({ features: peers.channelFeatures(nodeId) }, 'option_scid_alias');
   if (scidAlias && !(request.private && hasAliases))
@@ -54,14 +60,11 @@ function checkFixedTerms({ options, opener, peers }: Node, nodeId: string, reque
 async function open(request: OpenRequest, { node, ask }: Call): Promise<ChannelData> {
   const { localFundingAmount: amountSat, fundMax, spendUnconfirmed } = request;
   const nodeId = fullNodeId(hexIfSet(request.nodePubkey) ?? request.nodePubkeyString);
-  if (request.nodePubkeyString !== '' && fullNodeId(request.nodePubkeyString) !== nodeId)
-    throw unsupported('node_pubkey_string', 'it differs from node_pubkey');
   if (nodeId === node.nodeId) throw failure('cannot open channel to self');
   if (!node.peers.isUp(nodeId)) throw failure(`peer ${nodeId} is not online`);
   if (fundMax && amountSat !== 0n) throw unsupported('local_funding_amount', 'leave it out, or leave out fund_max');
   if (!fundMax && amountSat === 0n) throw failure('local funding amount must be non-zero');
   checkFixedTerms(node, nodeId, request);
-  checkUtxoTerms(request);
   // The fees are checked now, while the call may still fail.
   const fees = {
     ...(request.useBaseFee && { feeBaseMsat: String(request.baseFee) }),
@@ -70,12 +73,13 @@ async function open(request: OpenRequest, { node, ask }: Call): Promise<ChannelD
   const hasFees = request.useBaseFee || request.useFeeRate;
   const problem = hasFees ? coreContract.setpolicy.input.safeParse(fees).error?.issues[0] : undefined;
   if (problem) throw unsupported(problem.path[0] === 'feeBaseMsat' ? 'base_fee' : 'fee_rate', problem.message);
-  const utxos = chosenOf(request.outpoints, 'outpoints');
+  const chosen = chosenOf(request.outpoints);
+  checkUtxoTerms(node, request, chosen);
+  const utxos = fundMax ? allOf(node, request, chosen) : chosen;
   const feeratePerKw = await feerateOf(node, request);
   const shortfall = 'not enough witness outputs to create funding transaction: the wallet has too little';
   const outputs = [{ script: FUNDING_SCRIPT, amountSat }];
-  if (fundMax) checkSpendingAll(node, request, utxos);
-  else await dryRun(node, { outputs, feeratePerKw, utxos, spendUnconfirmed, shortfall });
+  if (!fundMax) await dryRun(node, { outputs, feeratePerKw, utxos, spendUnconfirmed, shortfall });
   const { channelId } = await ask('open', {
     nodeId,
     utxos,
@@ -109,9 +113,7 @@ const endOf = ({ failure: reason }: ChannelData): string => (reason ? failureWor
 
 export function outpointOf(point: pb.ChannelPoint | undefined): string {
   if (point === undefined) throw failure('must specify channel point in close channel');
-  allowOnly(pb.ChannelPointSchema, point, ['fundingTxid', 'outputIndex'], 'channel_point');
-  const { value = '' } = point.fundingTxid;
-  return `${typeof value === 'string' ? value.toLowerCase() : displayHash(value)}:${point.outputIndex}`;
+  return outpointTextOf(point.fundingTxid.value ?? '', point.outputIndex);
 }
 
 function closeUpdateOf(data: ChannelData, transaction: Transaction): Init<typeof pb.ChannelCloseUpdateSchema> {
@@ -150,13 +152,14 @@ export const channelChangeCalls: readonly Served[] = [
     'DELETE /v1/channels/{channel_point.funding_txid_str}/{channel_point.output_index}',
     ['onchain:write', 'offchain:write'],
     {
-      fields: ['channelPoint', 'force', 'deliveryAddress', 'noWait', ...FEE_FIELDS],
+      fields: ['channelPoint', 'force', 'deliveryAddress', 'noWait', 'maxFeePerVbyte', ...FEE_FIELDS],
       async *run(request, call) {
         const { node } = call;
         const { force, noWait } = request;
         const outpoint = outpointOf(request.channelPoint);
         if (force && FEE_FIELDS.some((field) => Number(request[field]) !== 0))
           throw failure('force closing a channel uses a pre-defined fee');
+        if (!force && request.maxFeePerVbyte !== 0n) throw unsupported('max_fee_per_vbyte');
         const channel = channelAt(node, outpoint);
         if (channel === undefined || channel.data.fundingSpend !== undefined) throw failure('channel not found');
         const numPendingHtlcs = [...channel.htlcs.rows()].length;
@@ -174,7 +177,8 @@ export const channelChangeCalls: readonly Served[] = [
           channel: outpoint,
           force,
           feeratePerKw,
-          address: request.deliveryAddress || undefined,
+          // As in lnd, a force close ignores the address and the limit on the fee.
+          address: force ? undefined : request.deliveryAddress || undefined,
         });
         if (noWait) yield { update: { case: 'closeInstant' as const, value: { numPendingHtlcs } } };
         let toldTxid: string | undefined;

@@ -1,5 +1,5 @@
 /** The calls that find routes. They only read, and `SendToRouteV2` checks a route again before it pays. */
-import { Lightning, type FeeLimit, type NodePair } from 'lightning/generated/lightning_pb.js';
+import { Lightning, type EdgeLocator, type FeeLimit } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
@@ -11,7 +11,7 @@ import { steeringVia } from '../../../api/answers/payments/steering.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
 import { directionOf, type ChannelDirection as Direction } from '../../../lightning/routing/graph/channel.ts';
 import { finalPayloadExtraBytes } from '../../../lightning/routing/hop-payloads.ts';
-import { MAX_HTLC_CLTV, type RouteRequest } from '../../../lightning/routing/route-request.ts';
+import { type RouteRequest } from '../../../lightning/routing/route-request.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';
 import type { Node } from '../../../node/node.ts';
 import { failedHopsOf } from '../failed-hops.ts';
@@ -20,11 +20,12 @@ import { edgeOf, edgesAt, policyFrom, vertexOf, type Edge } from '../graph-view.
 import { unary, type Served } from '../method.ts';
 import { recordsOf, routeOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, defaultFinalDelta } from '../values.ts';
+import { amountOf, checkCltvLimit, defaultFinalDelta } from '../values.ts';
 
 export function feeLimitOf(feeLimit: FeeLimit | undefined, amountMsat: Msat): Msat {
   const { case: kind, value = 0n } = feeLimit?.limit ?? {};
-  if (value < 0n) throw unsupported('fee_limit', 'give a limit of at least 0');
+  // lnd reads the limit as unsigned.
+  if (value < 0n) return MAX_MSAT;
   if (kind === undefined) return amountMsat <= 1_000_000n ? amountMsat : amountMsat / 20n;
   return minOf(MAX_MSAT, { fixed: toMsat(value), fixedMsat: value, percent: (amountMsat * value) / 100n }[kind]);
 }
@@ -44,8 +45,18 @@ export function weightsOf(node: Node, timePref: number, hasHistory: boolean): We
 /** The router knows one of our channels by a single id. */
 const routerIdOf = (edge: Edge | undefined): bigint | undefined => (edge?.own ? ownIdOf(edge.own.data) : edge?.id);
 
+type Pair = Record<'from' | 'to', Uint8Array | NodeId>;
+
+/** As in lnd, an ignored edge stands for all channels between its nodes, and an unknown one is skipped. */
+function pairAt(node: Node, { channelId, directionReverse }: EdgeLocator): Pair | undefined {
+  const edge = edgeOf(node, channelId);
+  return (
+    edge && (directionReverse ? { from: edge.nodeId2, to: edge.nodeId1 } : { from: edge.nodeId1, to: edge.nodeId2 })
+  );
+}
+
 /** As in lnd, the last HTLC gets no blocks beyond `finalCltvDelta`, and a route may lead back to this node. */
-function search(node: Node, request: RouteRequest, pairs: NodePair[] = []): Route | undefined {
+function search(node: Node, request: RouteRequest, pairs: Pair[] = []): Route | undefined {
   try {
     const whole = request.payee === node.nodeId ? node.payments.circleRequestFor(request) : request;
     const routeHints = [...new Set([...(whole.routeHints ?? []), ...(request.routeHints ?? [])])];
@@ -59,7 +70,7 @@ function search(node: Node, request: RouteRequest, pairs: NodePair[] = []): Rout
   }
 }
 
-function ignoredDirections(node: Node, pairs: NodePair[], { routeHints = [], payee }: RouteRequest): Direction[] {
+function ignoredDirections(node: Node, pairs: Pair[], { routeHints = [], payee }: RouteRequest): Direction[] {
   const keys = new Set(pairs.map(({ from, to }) => vertexOf(from) + vertexOf(to)));
   const known = [...new Set(pairs.map(({ from }) => vertexOf(from)))].flatMap((from) =>
     edgesAt(node, from).map((edge) => ({ from, to: otherEnd(edge, from), id: routerIdOf(edge) ?? edge.id })),
@@ -94,7 +105,7 @@ export const routeCalls: readonly Served[] = [
     // oxfmt-ignore
     fields: [
       'pubKey', 'sourcePubKey', 'amt', 'amtMsat', 'feeLimit', 'finalCltvDelta', 'cltvLimit', 'outgoingChanIds',
-      'lastHopPubkey', 'ignoredNodes', 'ignoredPairs', 'routeHints', 'destCustomRecords',
+      'lastHopPubkey', 'ignoredNodes', 'ignoredPairs', 'ignoredEdges', 'routeHints', 'destCustomRecords',
       'destFeatures', 'useMissionControl', 'timePref',
     ],
     removed: { number: 14, name: 'outgoing_chan_id', replacedBy: 'outgoingChanIds' },
@@ -105,11 +116,7 @@ export const routeCalls: readonly Served[] = [
       const amountMsat = amountOf(query.amt, query.amtMsat);
       const payee = vertexOf(query.pubKey);
       const finalCltvDelta = query.finalCltvDelta || defaultFinalDelta(node);
-      const cltvLimit = query.cltvLimit || MAX_HTLC_CLTV;
-      if (cltvLimit > MAX_HTLC_CLTV)
-        throw failure(`total time lock of ${cltvLimit} exceeds max allowed ${MAX_HTLC_CLTV}`);
-      if (cltvLimit <= finalCltvDelta)
-        throw failure(`cltv limit ${cltvLimit} should be greater than ${finalCltvDelta}`);
+      const cltvLimit = checkCltvLimit(query.cltvLimit, finalCltvDelta);
       if (Object.values(featuresOf(query.destFeatures)).some(({ isRequired, isKnown }) => isRequired && !isKnown))
         throw failure('unknown required feature');
       const avoided = query.ignoredNodes.map(vertexOf);
@@ -135,7 +142,8 @@ export const routeCalls: readonly Served[] = [
           avoidNodes: avoided.filter((nodeId) => nodeId !== payee),
         },
       };
-      const route = avoided.includes(node.nodeId) ? undefined : search(node, request, query.ignoredPairs);
+      const pairs = [...query.ignoredPairs, ...query.ignoredEdges.flatMap((locator) => pairAt(node, locator) ?? [])];
+      const route = avoided.includes(node.nodeId) ? undefined : search(node, request, pairs);
       if (route === undefined) throw failure('unable to find a path to destination');
       return {
         routes: [foundRouteOf(node, route, { customRecords: query.destCustomRecords })],

@@ -1,7 +1,6 @@
 /** The calls that make, settle, cancel and decode invoices. */
 import { Invoices } from 'lightning/generated/invoices_pb.js';
 import { BlindedPathConfigSchema, Lightning, type Invoice } from 'lightning/generated/lightning_pb.js';
-import { equals } from 'uint8arrays';
 import type { z } from 'zod';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
@@ -31,6 +30,13 @@ const TERMS = [
   'private',
 ] as const;
 
+/** These describe an invoice that exists, so lnd does not read them. LNbits sends the hash along with its preimage. */
+const RESULTS = [
+  ...(['rHash', 'paymentRequest', 'paymentAddr', 'features', 'isKeysend', 'creationDate', 'addIndex'] as const),
+  ...(['state', 'settled', 'settleDate', 'settleIndex', 'amtPaid', 'amtPaidSat', 'amtPaidMsat'] as const),
+  ...(['htlcs', 'ampInvoiceState'] as const),
+];
+
 const DAY_SECONDS = 86_400;
 const MIN_CLTV_DELTA = 24n;
 const ALREADY_SETTLED = 'invoice already settled';
@@ -46,7 +52,6 @@ function termsOf(request: Asked, call: Call): Terms {
   if (cltvExpiry !== 0n && cltvExpiry < MIN_CLTV_DELTA)
     throw failure(`CLTV delta of ${cltvExpiry} must be greater than minimum of ${MIN_CLTV_DELTA}`);
   if (cltvExpiry > MAX_CLTV_DELTA) throw unsupported('cltv_expiry', `expected at most ${MAX_CLTV_DELTA} blocks`);
-  if (expiry < 0n) throw unsupported('expiry', 'expected a positive number of seconds');
   const routeHints = hintsOf(request, call);
   return {
     description: memo,
@@ -111,15 +116,12 @@ export const invoiceCalls: readonly Served[] = [
   ...invoiceReadCalls,
   unary(Lightning.method.addInvoice, 'POST /v1/invoices', 'invoices:write', {
     needs: ['invoice'],
-    fields: [...TERMS, 'rPreimage', 'rHash', 'isAmp', 'isBlinded', 'blindedPathConfig'],
+    fields: [...TERMS, ...RESULTS, 'rPreimage', 'isAmp', 'isBlinded', 'blindedPathConfig'],
     async run(request, call) {
-      const { rPreimage, rHash, isAmp, isBlinded } = request;
+      const { rPreimage, isAmp, isBlinded } = request;
       // lncli sends an empty configuration with every blinded invoice.
       allowOnly(BlindedPathConfigSchema, request.blindedPathConfig, [], 'blinded_path_config');
       const preimage = rPreimage.length === 0 ? undefined : hashIn(rPreimage, 'preimage');
-      // LNbits sends the hash along with its preimage.
-      if (rHash.length > 0 && !(preimage && equals(sha256(preimage), rHash)))
-        throw unsupported('r_hash', 'expected the hash of r_preimage; AddHoldInvoice takes a hash alone');
       const terms = termsOf(request, call);
       if (preimage) terms.preimage = hexOf(preimage);
       if (isAmp) terms.amp = true;

@@ -13,13 +13,14 @@ import { ownChannel } from '../../../api/answers/payments/steering.ts';
 import type { Output } from '../../../api/contract.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { decodeOnce } from '../../../lightning/payments/sending/payable.ts';
-import { MAX_HTLC_CLTV, MAX_PARTS } from '../../../lightning/routing/route-request.ts';
+import { MAX_PARTS } from '../../../lightning/routing/route-request.ts';
 import type { Node } from '../../../node/node.ts';
+import { vertexOf } from '../graph-view.ts';
 import { hintTextsOf } from '../hints.ts';
 import type { Call } from '../method.ts';
 import { recordsOf, type FinalRecords } from '../routes.ts';
 import { failure, unsupported } from '../status.ts';
-import { amountOf, hashIn, hexIfSet } from '../values.ts';
+import { amountOf, checkCltvLimit, hashIn, hexIfSet } from '../values.ts';
 import { weightsOf } from './graph-routes.ts';
 
 export const ORDER_FIELDS = [
@@ -39,6 +40,8 @@ export interface Order {
 }
 
 export const MAX_TIMEOUT_SECONDS = 240;
+/** A payer adds these blocks to the final CLTV delta, in case some are mined meanwhile. */
+const BLOCK_PADDING = 3;
 const SPLITTING = [FeatureBit.MPP_REQ, FeatureBit.MPP_OPT, FeatureBit.AMP_REQ, FeatureBit.AMP_OPT];
 
 const ifAny = <Item>(items: Item[]): Item[] | undefined => (items.length === 0 ? undefined : items);
@@ -65,8 +68,10 @@ function ofInvoice(request: Request, call: Call): Order {
   if (isAmp && !request.amp)
     throw failure('the AMP flag (--amp or SendPaymentRequest.Amp) must be set to pay an AMP invoice');
   const { paymentSecret: paymentAddr, amountMsat = givenMsat } = decoded;
-  if (request.paymentAddr.length > 0 && !equals(request.paymentAddr, paymentAddr ?? new Uint8Array()))
+  // lnd reads `payment_addr` and `amp` only for an AMP invoice.
+  if (isAmp && request.paymentAddr.length > 0 && !equals(request.paymentAddr, paymentAddr ?? new Uint8Array()))
     throw unsupported('payment_addr', "it differs from the invoice's payment secret");
+  checkCltvLimit(request.cltvLimit, decoded.minFinalCltvExpiryDelta + BLOCK_PADDING);
   // As in lnd, the invoice's own features count, whatever `dest_features` says.
   const input = {
     invoice,
@@ -89,6 +94,7 @@ function withoutInvoice(request: Request, call: Call): Order {
   if (dest.length !== 33) throw failure(`invalid vertex length of ${dest.length}, want 33`);
   const amountMsat = amountOf(request.amt, request.amtMsat);
   if (amountMsat === 0n) throw failure('amount must be specified');
+  checkCltvLimit(request.cltvLimit, request.finalCltvDelta + BLOCK_PADDING);
   const { [String(KEYSEND_TYPE)]: preimage, ...others } = customRecords;
   const input = {
     nodeId: hexOf(dest),
@@ -99,13 +105,15 @@ function withoutInvoice(request: Request, call: Call): Order {
     // Of the payee's features, only these change what is sent.
     ...(destFeatures.length > 0 && !destFeatures.some((bit) => SPLITTING.includes(bit)) && { maxParts: 1 }),
   };
-  if (amp || preimage !== undefined) {
-    if (paymentAddr.length > 0) throw unsupported('payment_addr', 'a spontaneous payment takes none');
-    if (amp && (preimage !== undefined || request.paymentHash.length > 0))
-      throw unsupported('amp', 'an AMP payment has neither a payment_hash nor a keysend record');
-  }
+  if ((amp || preimage !== undefined) && paymentAddr.length > 0)
+    throw unsupported('payment_addr', 'a spontaneous payment takes none');
+  // Zeus sends a hash and a keysend record with AMP too. lnd ignores the first, and its payee the second.
   if (amp)
-    return { paymentHash: undefined, final: { customRecords }, begin: () => call.begin('keysend', { amp, ...input }) };
+    return {
+      paymentHash: undefined,
+      final: { customRecords: others },
+      begin: () => call.begin('keysend', { amp, ...input }),
+    };
   const paymentHash = hexOf(hashIn(request.paymentHash));
   if (preimage === undefined) {
     const hash = { paymentHash, paymentSecret: hexIfSet(paymentAddr), circular: request.allowSelfPayment };
@@ -122,7 +130,6 @@ function withoutInvoice(request: Request, call: Call): Order {
 function termsOf(request: Request, payee: string, amountMsat: Msat, call: Call) {
   const { cltvLimit, timeoutSeconds, maxParts, maxShardSizeMsat } = request;
   if (payee === call.node.nodeId && !request.allowSelfPayment) throw failure('self-payments not allowed');
-  if (cltvLimit > MAX_HTLC_CLTV) throw failure(`total time lock of ${cltvLimit} exceeds max allowed ${MAX_HTLC_CLTV}`);
   if (maxShardSizeMsat !== 0n && maxShardSizeMsat < amountMsat)
     throw unsupported('max_shard_size_msat', 'the node chooses the size of each part; SendToRouteV2 sends given parts');
   const weights = request.timePref === 0 ? undefined : weightsOf(call.node, request.timePref, true);
@@ -131,11 +138,11 @@ function termsOf(request: Request, payee: string, amountMsat: Msat, call: Call) 
     attemptCostPpm: weights?.attemptCostPpm,
     maxFeeMsat: `${minOf(amountOf(request.feeLimitSat, request.feeLimitMsat), roomForFeeMsat(amountMsat, call))}`,
     maxCltvExpiryDelta: cltvLimit || undefined,
-    timeoutSeconds: Math.min(timeoutSeconds, MAX_TIMEOUT_SECONDS) || undefined,
+    timeoutSeconds: Math.min(timeoutSeconds >>> 0, MAX_TIMEOUT_SECONDS) || undefined,
     maxParts: Math.min(maxParts, MAX_PARTS) || undefined,
     ...firstChannelsOf(call.node, request.outgoingChanIds),
-    lastHop: hexIfSet(request.lastHopPubkey),
-    routeHints: ifAny(hintTextsOf(request.routeHints)),
+    lastHop: request.lastHopPubkey.length === 0 ? undefined : vertexOf(request.lastHopPubkey),
+    routeHints: ifAny(hintTextsOf(request.routeHints.filter(({ hopHints }) => hopHints.length > 0))),
   };
 }
 

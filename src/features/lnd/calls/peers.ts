@@ -4,7 +4,6 @@ import { sumOf, toSatFloor } from '../../../../protocols/units.ts';
 import { featureBits, hasFeature } from '../../../../protocols/wire/features.ts';
 import { answerWithin } from '../../../common/runtime/patience.ts';
 import { featuresOf } from '../feature-bits.ts';
-import { allowOnly } from '../fields.ts';
 import { stream, unary, type Served } from '../method.ts';
 import { failure } from '../status.ts';
 import { addressOf, hostOf } from '../uris.ts';
@@ -23,7 +22,6 @@ export const peerCalls: readonly Served[] = [
     fields: ['addr', 'perm', 'timeout'],
     async run({ addr, perm, timeout }, { node, ask }) {
       if (addr === undefined) throw failure('need: lnc pubkeyhash@hostname');
-      allowOnly(pb.LightningAddressSchema, addr, ['pubkey', 'host'], 'addr');
       const nodeId = fullNodeId(addr.pubkey);
       if (nodeId === node.nodeId) throw failure('cannot make connection to self');
       const peer = node.peers.info(nodeId);

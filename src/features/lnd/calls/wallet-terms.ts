@@ -1,5 +1,5 @@
 /** Reads the terms that all requests for an on-chain transaction share: the feerate, and the UTXOs that may be spent. */
-import { OutPointSchema, type OutPoint, type SendCoinsRequest } from 'lightning/generated/lightning_pb.js';
+import type { OutPoint, SendCoinsRequest } from 'lightning/generated/lightning_pb.js';
 import { FLOOR_FEERATE_PER_KW } from '../../../../protocols/feerate.ts';
 import { displayHash, displayTxid, txidOf } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
@@ -9,7 +9,6 @@ import { WalletError } from '../../../bitcoin/wallet/errors.ts';
 import { outpointText, parseOutpoint } from '../../../bitcoin/wallet/records.ts';
 import type { FundingRequest } from '../../../bitcoin/wallet/types.ts';
 import type { Node } from '../../../node/node.ts';
-import { allowOnly } from '../fields.ts';
 import { failure, unsupported } from '../status.ts';
 
 export const FEE_FIELDS = ['targetConf', 'satPerVbyte', 'satPerByte'] as const;
@@ -26,7 +25,9 @@ export async function estimateFor({ options }: Node, targetBlocks: number): Prom
 
 /** Returns the feerate in sat/kw, or undefined if the request leaves the feerate to the node. */
 export async function feerateOf(node: Node, terms: FeeTerms): Promise<number | undefined> {
-  const { targetConf, satPerVbyte, satPerByte } = terms;
+  const { satPerVbyte, satPerByte } = terms;
+  // lnd reads the target as unsigned.
+  const targetConf = terms.targetConf >>> 0;
   if (satPerVbyte !== 0n && satPerByte !== 0n)
     throw failure('either SatPerByte or SatPerVByte should be set, but not both');
   const perVbyte = Number(satPerVbyte + satPerByte);
@@ -36,14 +37,18 @@ export async function feerateOf(node: Node, terms: FeeTerms): Promise<number | u
   return targetConf === 0 || targetConf === WITHDRAW_TARGET_BLOCKS ? undefined : estimateFor(node, targetConf);
 }
 
+export function outpointTextOf(txid: string | Uint8Array, outputIndex: number): string {
+  const digits = typeof txid === 'string' ? txid.toLowerCase() : displayHash(txid);
+  if (!/^[0-9a-f]{64}$/.test(digits)) throw failure('invalid txid: expected 32 bytes, or 64 hex digits');
+  return `${digits}:${outputIndex}`;
+}
+
 /** Returns the UTXOs that a request names, or undefined if it leaves the choice to the node. */
-export function chosenOf(outpoints: readonly OutPoint[], field: string): string[] | undefined {
-  const texts = outpoints.map((outpoint) => {
-    allowOnly(OutPointSchema, outpoint, ['txidBytes', 'txidStr', 'outputIndex'], field);
-    const { txidBytes, txidStr, outputIndex } = outpoint;
+export function chosenOf(outpoints: readonly OutPoint[]): string[] | undefined {
+  const texts = outpoints.map(({ txidBytes, txidStr, outputIndex }) => {
     if (txidBytes.length > 0 && txidStr !== '' && displayHash(txidBytes) !== txidStr)
       throw failure('TxidBytes and TxidStr name different transactions');
-    return `${txidStr || displayHash(txidBytes)}:${outputIndex}`;
+    return outpointTextOf(txidStr || txidBytes, outputIndex);
   });
   return texts.length === 0 ? undefined : texts;
 }
@@ -53,22 +58,30 @@ export function outPointOf(text: string): Omit<OutPoint, `$${string}`> {
   return { txidBytes: txidOf(txid), txidStr: txid, outputIndex };
 }
 
-export function checkUtxoTerms({ minConfs, spendUnconfirmed }: UtxoTerms): void {
+export function checkUtxoTerms({ wallet }: Node, terms: UtxoTerms, utxos?: readonly string[]): void {
+  const { minConfs, spendUnconfirmed } = terms;
   if (minConfs < 0) throw failure('minimum number of confirmations must be a non-negative number');
   if (minConfs > 0 && spendUnconfirmed) throw failure('SpendUnconfirmed set to true with MinConfs > 0');
-  if (minConfs > 1) throw unsupported('min_confs', 'the wallet spends any confirmed UTXO, so expected 0 or 1');
+  const isTooYoung = ({ confirmations }: { confirmations: number }): boolean =>
+    confirmations > 0 && confirmations < minConfs;
+  if (wallet.listUnspent('available').some((utxo) => isTooYoung(utxo) && utxos?.includes(outpointText(utxo)) !== false))
+    throw unsupported(
+      'min_confs',
+      'the wallet may spend a UTXO with fewer confirmations, so wait, or choose the UTXOs',
+    );
 }
 
 const unconfirmedOf = ({ wallet }: Node): string[] =>
   wallet.listUnspent('available').flatMap((utxo) => (utxo.confirmations === 0 ? outpointText(utxo) : []));
 
-/** Runnel spends all confirmed UTXOs or all chosen ones, whereas lnd would also add the unconfirmed ones. */
-export function checkSpendingAll(node: Node, terms: UtxoTerms, utxos: readonly string[] | undefined): void {
+/** Returns the UTXOs of a request for the whole balance. Runnel adds its unconfirmed change only if that is chosen. */
+export function allOf(node: Node, terms: UtxoTerms, utxos: string[] | undefined): string[] | undefined {
   const unconfirmed = unconfirmedOf(node);
   if (utxos === undefined && terms.spendUnconfirmed && unconfirmed.length > 0)
-    throw unsupported('spend_unconfirmed', 'the whole balance includes only confirmed UTXOs');
+    return node.wallet.listUnspent('available').map(outpointText);
   if (!terms.spendUnconfirmed && unconfirmed.some((utxo) => utxos?.includes(utxo)))
     throw failure('a chosen UTXO is unconfirmed: set spend_unconfirmed, or wait for a confirmation');
+  return utxos;
 }
 
 interface Plan {

@@ -20,7 +20,7 @@ import { bursts } from '../serving/event-feeds.ts';
 import { failure, unsupported } from '../status.ts';
 import { secondsOf } from '../values.ts';
 import {
-  checkSpendingAll,
+  allOf,
   checkUtxoTerms,
   chosenOf,
   dryRun,
@@ -169,9 +169,9 @@ export const walletCalls: readonly Served[] = [
     },
   }),
   stream(pb.Lightning.method.subscribeTransactions, 'GET /v1/transactions/subscribe', 'onchain:read', {
-    fields: ['account'],
-    async *run({ account }, { node, hangup }) {
-      checkAccount(account);
+    // The request is that of GetTransactions, and lnd reads nothing of it.
+    fields: ['startHeight', 'endHeight', 'account', 'indexOffset', 'maxTransactions'],
+    async *run(_request, { node, hangup }) {
       // A set cannot outgrow the wallet's history, however slow the client is.
       const changed = new Set<DisplayTxid>();
       for await (const _ of bursts<DisplayTxid>(
@@ -214,16 +214,27 @@ export const walletCalls: readonly Served[] = [
     },
   }),
   unary(pb.Lightning.method.sendCoins, 'POST /v1/transactions', 'onchain:write', {
-    fields: ['addr', 'amount', 'sendAll', 'label', 'minConfs', 'spendUnconfirmed', 'outpoints', ...FEE_FIELDS],
+    fields: [
+      'addr',
+      'amount',
+      'sendAll',
+      'label',
+      'minConfs',
+      'spendUnconfirmed',
+      'outpoints',
+      'coinSelectionStrategy',
+      ...FEE_FIELDS,
+    ],
     async run(request, { node, ask }) {
       const { addr: address, amount, sendAll, label, spendUnconfirmed } = request;
       if (sendAll && amount !== 0n) throw failure('amount set while SendAll is active');
-      checkUtxoTerms(request);
-      const utxos = chosenOf(request.outpoints, 'outpoints');
+      if (!sendAll && request.coinSelectionStrategy !== 0) throw unsupported('coin_selection_strategy');
+      const chosen = chosenOf(request.outpoints);
+      checkUtxoTerms(node, request, chosen);
+      const utxos = sendAll ? allOf(node, request, chosen) : chosen;
       const feeratePerKw = await feerateOf(node, request);
       const outputs = [{ script: scriptOf(node, address), amountSat: amount }];
-      if (sendAll) checkSpendingAll(node, request, utxos);
-      else await dryRun(node, { outputs, feeratePerKw, utxos, spendUnconfirmed });
+      if (!sendAll) await dryRun(node, { outputs, feeratePerKw, utxos, spendUnconfirmed });
       const size = sendAll ? { all: true } : { amountSat: String(amount) };
       const { txid } = await ask('withdraw', { address, feeratePerKw, utxos, label: label || undefined, ...size });
       return { txid };
@@ -233,7 +244,7 @@ export const walletCalls: readonly Served[] = [
     fields: ['AddrToAmount', 'label', 'minConfs', 'spendUnconfirmed', ...FEE_FIELDS],
     async run(request, { node, ask }) {
       const { label, spendUnconfirmed } = request;
-      checkUtxoTerms(request);
+      checkUtxoTerms(node, request);
       const outputs = outputsOf(node, request.AddrToAmount);
       const feeratePerKw = await feerateOf(node, request);
       await dryRun(node, { outputs, feeratePerKw, utxos: undefined, spendUnconfirmed });
@@ -256,11 +267,12 @@ export const walletCalls: readonly Served[] = [
   unary(pb.Lightning.method.estimateFee, 'GET /v1/transactions/fee', 'onchain:read', {
     fields: ['AddrToAmount', 'targetConf', 'minConfs', 'spendUnconfirmed', 'inputs'],
     async run(request, { node }) {
-      checkUtxoTerms(request);
+      const utxos = chosenOf(request.inputs);
+      checkUtxoTerms(node, request, utxos);
       const { feeSat, inputs, feeratePerKw } = await dryRun(node, {
         outputs: outputsOf(node, request.AddrToAmount),
-        feeratePerKw: request.targetConf === 0 ? undefined : await estimateFor(node, request.targetConf),
-        utxos: chosenOf(request.inputs, 'inputs'),
+        feeratePerKw: request.targetConf === 0 ? undefined : await estimateFor(node, request.targetConf >>> 0),
+        utxos,
         spendUnconfirmed: request.spendUnconfirmed,
       });
       const satPerVbyte = BigInt(feeratePerKw) / 250n;

@@ -5,14 +5,15 @@ import { PaymentError } from '../errors.ts';
 
 /**
  * The maximum total size of a payment's custom records, including types and lengths. An onion has 1,300 bytes for all
- * hops (BOLT 4, "Packet Structure"), so this leaves room for a route of three or four hops.
+ * hops (BOLT 4, "Packet Structure"), and the payee's amount, expiry and HMAC take at least 40. The router allows only as
+ * many hops as fit beside the records.
  */
-export const MAX_CUSTOM_BYTES = 1_000;
+export const MAX_CUSTOM_BYTES = 1_260;
 
 const MAX_TYPE = 0xffff_ffff_ffff_ffffn;
 
 /** Throws `PaymentError` `records_invalid` unless a payment can carry the records. */
-export function checkCustomRecords(records: readonly RawRecord[]): void {
+export function checkCustomRecords(records: readonly RawRecord[], maxBytes = MAX_CUSTOM_BYTES): void {
   const seen = new Set<bigint>();
   for (const { type } of records) {
     if (!isCustomType(type) || type > MAX_TYPE)
@@ -21,8 +22,7 @@ export function checkCustomRecords(records: readonly RawRecord[]): void {
     seen.add(type);
   }
   const numBytes = encode(rawTlvStream, sorted(records)).length;
-  if (numBytes > MAX_CUSTOM_BYTES)
-    throw invalid(`expected records of at most ${MAX_CUSTOM_BYTES} bytes in total, got ${numBytes}`);
+  if (numBytes > maxBytes) throw invalid(`expected records of at most ${maxBytes} bytes in total, got ${numBytes}`);
 }
 
 const sorted = (records: readonly RawRecord[]): RawRecord[] => [...records].sort((a, b) => (a.type < b.type ? -1 : 1));

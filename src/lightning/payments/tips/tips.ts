@@ -18,6 +18,9 @@ import { podcastRecord, type TipSubject } from './podcast-record.ts';
 import { sharesProblem, splitAmount, type Share } from './split.ts';
 import type { Tip, TipStore } from './tip-store.ts';
 
+/** This leaves room in the onion for a route of three or four hops. */
+const MAX_RECORD_BYTES = 1_000;
+
 export interface TipRequest {
   readonly amountMsat: Msat;
   readonly shares: readonly Share[];
@@ -84,7 +87,7 @@ export class Tips {
     // Check that the tip's TLV record will fit in an onion. Use the largest possible amounts for the check, since
     // further tips can increase the amounts while this tip is queued.
     const longest = { amountMsat: BigInt(Number.MAX_SAFE_INTEGER), totalMsat: BigInt(Number.MAX_SAFE_INTEGER), ts };
-    checkCustomRecords([podcastRecord(subject, longest)]);
+    checkCustomRecords([podcastRecord(subject, longest)], MAX_RECORD_BYTES);
     const dueMs = this.#minutesFrom(clock.now(), 1);
     splitAmount(amountMsat, shares).forEach((owedMsat, index) => {
       const { nodeId } = shares[index] as Share;

@@ -196,9 +196,10 @@ test.each([
   ['min_htlc_msat', { minHtlcMsat: 5_000n }],
   ['remote_csv_delay', { remoteCsvDelay: 7 }],
   ['commitment_type', { commitmentType: CommitmentType.SIMPLE_TAPROOT }],
-  ['scid_alias', { scidAlias: true }],
+  ['scid_alias', { scidAlias: true, commitmentType: CommitmentType.ANCHORS }],
+  ['max_local_csv', { maxLocalCsv: 200 }],
   ['fee_rate', { useFeeRate: true, feeRate: 2n ** 40n }],
-  ['min_confs', { minConfs: 3 }],
+  ['min_confs', { minConfs: 3_000 }],
   ['memo', { memo: 'for carol' }],
 ])('an open with a %s that cannot be honoured is refused before anything is spent', async (field, terms) => {
   await expect(alice.call(method.openChannelSync, { ...toCarol(), ...terms })).rejects.toThrow(`the field ${field}:`);

@@ -123,9 +123,7 @@ describe('an invoice', () => {
     const calls = [
       bob.call(addInvoice, { rPreimage: paid.rPreimage }),
       bob.call(addInvoice, { rPreimage: filled(2, 3) }),
-      bob.call(addInvoice, { rHash: filled(2) }),
       bob.call(addInvoice, { cltvExpiry: 2_000n }),
-      bob.call(addInvoice, { expiry: -5n }),
       bob.call(addInvoice, { isBlinded: true, blindedPathConfig: { numHops: 3 } }),
       lookUp(filled(2)),
       bob.call(lookupInvoiceV2, { invoiceRef: { case: 'paymentAddr', value: paid.paymentAddr } }),
@@ -136,9 +134,7 @@ describe('an invoice', () => {
     expect(await Promise.all(calls.map(refusal))).toEqual([
       '2 invoice with payment hash already exists',
       '2 invalid preimage length of 3, want 32',
-      expect.stringMatching(/^3 .* r_hash:/),
       expect.stringMatching(/^3 .* cltv_expiry:/),
-      expect.stringMatching(/^3 .* expiry:/),
       expect.stringMatching(/^3 .* blinded_path_config.num_hops:/),
       '5 unable to locate invoice',
       expect.stringMatching(/^3 .* payment_addr:/),

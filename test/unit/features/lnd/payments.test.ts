@@ -107,7 +107,6 @@ describe('SendPaymentV2', () => {
   test.each([
     ['first_hop_custom_records', { firstHopCustomRecords: { 65537: Uint8Array.of(1) } }],
     ['max_shard_size_msat', { maxShardSizeMsat: 5_000n }],
-    ['payment_addr', { paymentAddr: new Uint8Array(32) }],
   ])('refuses %s by its name, and pays nothing', async (field, terms) => {
     const { paymentRequest, paymentHash } = await invoiceOf('bob');
     const refusal = { code: 3, message: expect.stringContaining(`the field ${field}:`) };
@@ -126,6 +125,13 @@ describe('SendPaymentV2', () => {
     const chanId = await chanIdOf('alice', 'dave');
     const paid = await alice.call(send, { ...request, outgoingChanIds: [7n, chanId] });
     expect([paid.status, paid.htlcs[0]!.route!.hops[0]!.chanId]).toEqual([Status.SUCCEEDED, chanId]);
+  });
+
+  test("a cltv_limit that the invoice's delta exceeds gives the error that Boltz's backend looks for", async () => {
+    const { invoice: paymentRequest } = await mesh.bob.invoice({ amountMsat: 1_000n, finalCltvDelta: 80 });
+    await expect(alice.call(send, { paymentRequest, cltvLimit: 83 })).rejects.toThrow(
+      'cltv limit 83 should be greater than 83',
+    );
   });
 
   test('weighs a failed attempt by time_pref, which LNbits always sends', async () => {
@@ -301,6 +307,13 @@ describe('SendToRouteV2', () => {
     const attempt = await alice.call(sendToRouteV2, rich);
     expect([attempt.status, sha256(attempt.preimage)]).toEqual([HtlcStatus.SUCCEEDED, cheap.paymentHash]);
     await expect(alice.call(sendToRouteV2, rich)).rejects.toMatchObject({ code: 6 });
+  });
+
+  test('fails a route whose records do not fit into the onion', async () => {
+    const request = await routeTo(5_000n);
+    Object.assign(request.route.hops[1]!, { customRecords: { 65537: new Uint8Array(1_250) } });
+    await expect(alice.call(sendToRouteV2, request)).resolves.toMatchObject({ status: HtlcStatus.FAILED });
+    expect((await alice.call(track, { paymentHash: request.paymentHash })).status).toBe(Status.FAILED);
   });
 
   test("charges the route's fee to the budget", async () => {

@@ -73,10 +73,18 @@ test('unconfirmed change is spent only if the request allows it', async () => {
   await expect(alice.call(method.sendCoins, terms)).rejects.toThrow('insufficient funds available to construct');
   const outpoints = (await alice.call(WalletKit.method.listUnspent)).utxos.map(({ outpoint }) => outpoint!);
   await expect(alice.call(method.sendCoins, { addr, sendAll: true, outpoints })).rejects.toThrow('is unconfirmed');
-  const all = alice.call(method.sendCoins, { addr, sendAll: true, spendUnconfirmed: true });
-  await expect(all).rejects.toThrow('the field spend_unconfirmed');
   await alice.call(method.sendCoins, { spendUnconfirmed: true, ...terms });
+  const { address } = await alice.call(method.newAddress);
+  const { txid } = await alice.call(method.sendCoins, { addr: address, sendAll: true, spendUnconfirmed: true });
   await mesh.mine(1);
+  expect((await alice.call(WalletKit.method.listUnspent)).utxos).toMatchObject([{ outpoint: { txidStr: txid } }]);
+});
+
+test('min_confs is refused only while the wallet has a UTXO with fewer confirmations', async () => {
+  const estimate = () => alice.call(method.estimateFee, { AddrToAmount: { [addr]: 10_000n }, minConfs: 2 });
+  await expect(estimate()).rejects.toThrow('the field min_confs');
+  await mesh.mine(1);
+  expect((await estimate()).inputs).toHaveLength(1);
 });
 
 test('SendMany pays each address in one transaction', async () => {

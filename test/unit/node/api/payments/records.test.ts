@@ -62,10 +62,11 @@ it('the payee keeps what came with a payment, over a restart, and shows it as te
   expect(renderInvoice(await received())).toContain(`${PODCAST}: {"podcast":"\ufffdevil"`);
 });
 
-it('carries as many bytes as it says, and no more', async () => {
-  const most = 'ab'.repeat(MAX_CUSTOM_BYTES - HEAD_BYTES);
-  await send([`${PODCAST}=${most}`]);
-  expect((await received()).records).toEqual([{ type: BigInt(PODCAST), hex: most }]);
+it('carries what fits into the onion beside the route, and refuses what fits into none', async () => {
+  const [fitting, most] = ['ab'.repeat(1_140), 'ab'.repeat(MAX_CUSTOM_BYTES - HEAD_BYTES)];
+  await send([`${PODCAST}=${fitting}`]);
+  expect((await received()).records).toEqual([{ type: BigInt(PODCAST), hex: fitting }]);
+  expect((await send([`${PODCAST}=${most}`])).failure?.why).toContain('does not fit into the onion');
   await expect(send([`${PODCAST}=${most}ab`])).rejects.toMatchObject({
     code: 'records_invalid',
     message: `expected records of at most ${MAX_CUSTOM_BYTES} bytes in total, got ${MAX_CUSTOM_BYTES + 1}`,
