@@ -1,5 +1,5 @@
 import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
-import type { CommitmentBump, Outpoint } from '../../../machines/onchain/claim.ts';
+import type { Claim, CommitmentBump, Outpoint } from '../../../machines/onchain/claim.ts';
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
@@ -188,6 +188,13 @@ export class Sweeper {
     if (this.#last === undefined) return undefined;
     const { request, estimates } = this.#last;
     return this.#planner.estimateRaise(txid, feeratePerKw, this.#askedRound(request, estimates, txid, feeratePerKw));
+  }
+
+  /** Returns the outputs that can be swept now, with the anchors of unconfirmed commitments. */
+  async claims(): Promise<Claim[]> {
+    while (this.#running !== undefined) await this.#running;
+    const { claims = [], bumps = [] } = this.#last?.request ?? {};
+    return [...claims.map(({ claim }) => claim), ...bumps.flatMap(({ bump }) => bump.anchor ?? [])];
   }
 
   /**

@@ -1,5 +1,5 @@
-import { backupCalls } from './calls/backups.ts';
 /** The one table of the calls that Runnel serves. */
+import { backupCalls } from './calls/backups.ts';
 import { blockCalls } from './calls/blocks.ts';
 import { channelChangeCalls } from './calls/channels-changes.ts';
 import { channelCalls } from './calls/channels.ts';
@@ -12,6 +12,7 @@ import { removedPaymentCalls } from './calls/payments-removed.ts';
 import { paymentCalls } from './calls/payments.ts';
 import { peerCalls } from './calls/peers.ts';
 import { sharedKeyCalls } from './calls/shared-key.ts';
+import { sweepCalls } from './calls/sweeps.ts';
 import { towerCalls } from './calls/towers.ts';
 import { walletKitCalls } from './calls/wallet-kit.ts';
 import { walletCalls } from './calls/wallet.ts';
@@ -32,6 +33,7 @@ export const calls: readonly Served[] = [
   ...sharedKeyCalls,
   ...backupCalls,
   ...towerCalls,
+  ...sweepCalls,
   ...graphCalls,
   ...forwardingCalls,
 ];

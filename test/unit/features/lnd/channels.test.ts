@@ -11,6 +11,7 @@ import {
   ResolutionOutcome,
   ResolutionType,
 } from 'lightning/generated/lightning_pb.js';
+import { WalletKit, WitnessType } from 'lightning/generated/walletkit_pb.js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, displayHash, hexOf, txidOf } from '../../../../protocols/hex.ts';
@@ -270,8 +271,17 @@ test('only a force close works while the peer is offline, and it is pending unti
   const [forced] = (await alice.call(method.pendingChannels)).pendingForceClosingChannels;
   expect(forced).toMatchObject({ limboBalance: localBalance, blocksTilMaturity: csvDelay });
   expect((await alice.call(method.closedChannels, { localForce: true })).channels).toEqual([]);
-  await mesh.mine(csvDelay);
-  await mesh.mine(10);
+  const pendingSweeps = async () => (await alice.call(WalletKit.method.pendingSweeps)).pendingSweeps;
+  await mesh.mine(csvDelay - 1);
+  const sweep = (await pendingSweeps()).find(({ witnessType }) => witnessType === WitnessType.COMMITMENT_TIME_LOCK);
+  expect(sweep).toMatchObject({
+    amountSat: Number(localBalance),
+    outpoint: { txidStr: forced!.closingTxid },
+    broadcastAttempts: 1,
+  });
+  expect(sweep!.satPerVbyte).toBeGreaterThan(0n);
+  await mesh.mine(11);
+  expect(await pendingSweeps()).toEqual([]);
   expect(await next(1)).toEqual(['FULLY_RESOLVED_CHANNEL']);
   const [closed] = (await alice.call(method.closedChannels, { localForce: true })).channels;
   expect(closed).toMatchObject({ closeType: ClosureType.LOCAL_FORCE_CLOSE, timeLockedBalance: localBalance });
