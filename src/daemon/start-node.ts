@@ -37,6 +37,7 @@ import type { NostrTransport } from '../features/nwc/transport.ts';
 import { withRemoteSigner } from '../features/signer/node/options.ts';
 import { nodeCashier } from '../features/tower/guests/node-cashier.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
+import { continueIndexes } from '../lightning/payments/storage/indexes.ts';
 import { spreadRetries } from '../lightning/peers/retry-spread.ts';
 import { FIXED } from '../lightning/rates/rate.ts';
 import { behaviourOf } from './behaviour.ts';
@@ -227,6 +228,7 @@ async function startWith(
     const building = buildNode(access ? withRemoteSigner(options, { ...access, transport }) : options);
     const started = (node = await inSlices(building, setImmediate));
     tor?.start(started.alarms);
+    continueIndexes(started.database, config.lnd.indexesAfter);
     await started.load();
     release.push(watchDisk(config.dataDir, { alarms: started.alarms, logger }));
     // A working copy is checked by its folder, also while this machine does not lead.

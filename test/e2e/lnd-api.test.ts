@@ -1,6 +1,9 @@
 /** lnd's API of real daemons: the folder, the command, the dashboard, and what a daemon without the feature loads. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, statSync } from 'node:fs';
+import { once } from 'node:events';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
 import { join } from 'node:path';
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -13,7 +16,7 @@ import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts'
 import { compilePrograms } from '../harness/cluster/programs.ts';
 import { LndClient } from '../harness/lnd-api/client.ts';
 
-const { getInfo, addInvoice, listChannels } = Lightning.method;
+const { getInfo, addInvoice, listChannels, listInvoices, subscribeInvoices } = Lightning.method;
 
 let mesh: TestMesh;
 let dataDir: string;
@@ -34,6 +37,10 @@ const clientOf = (kind: string): LndClient =>
   new LndClient({ ...mesh.node('alice').lnd, macaroon: readFileSync(fileOf(kind), 'hex') });
 const runnel = (...args: string[]): string =>
   execFileSync(process.execPath, [programPath('runnel'), '--datadir', dataDir, ...args], { encoding: 'utf8' });
+function restartWith(setting: string): Promise<void> {
+  writeFileSync(join(dataDir, 'runneld.toml'), `[lnd]\n${setting}\n`);
+  return mesh.restart('alice');
+}
 
 it("writes lnd's folder, whose three macaroons have their own rights", async () => {
   const { socket, rest, cert } = mesh.node('alice').lnd;
@@ -74,6 +81,42 @@ it('keeps the access through a restart and a revert, and replaces a revoked maca
   expect(mesh.node('alice').lnd).toEqual(access);
   await expect(leaked.call(addInvoice)).rejects.toThrow('was revoked');
   await Promise.all([clientOf('invoice').call(addInvoice), new LndClient(access).call(getInfo)]);
+});
+
+it("continues lnd's indexes, also after the setting is gone", async () => {
+  const add = async (memo: string): Promise<bigint> => (await clientOf('admin').call(addInvoice, { memo })).addIndex;
+  expect(await add('before')).toBeLessThan(4_990n);
+  for (const [place, setting] of ['indexes_after = 5000', 'indexes_after = 5000', ''].entries()) {
+    await restartWith(setting);
+    expect(await add(`new ${place}`)).toBe(5_001n + BigInt(place));
+  }
+  const { invoices } = await clientOf('admin').call(listInvoices, { indexOffset: 4_990n });
+  expect(invoices.map(({ memo }) => memo)).toEqual(['new 0', 'new 1', 'new 2']);
+  const resumed = clientOf('admin').stream(subscribeInvoices, { addIndex: 4_990n, settleIndex: 4_000n });
+  expect((await resumed.next()).memo).toBe('new 0');
+  resumed.cancel();
+});
+
+it('lets only the pages of listed origins read what REST answers', async () => {
+  const ask = async (method: string, origin: string) => {
+    const { ca, access } = clientOf('admin');
+    const asked = request(`${access.rest}/v1/getinfo`, { method, ca, headers: { origin }, agent: false }).end();
+    const [response] = (await once(asked, 'response')) as [IncomingMessage];
+    const allowed = (what: string) => response.resume().headers[`access-control-allow-${what}`];
+    return [response.statusCode, allowed('origin'), allowed('headers')];
+  };
+  const [page, app, headers] = [
+    'https://app.example',
+    'capacitor://localhost',
+    'Content-Type, Accept, Grpc-Metadata-Macaroon',
+  ];
+  expect(await ask('OPTIONS', page)).toEqual([501, undefined, undefined]);
+  await restartWith(`rest_origins = ["${page}/", "${app}"]`);
+  expect(await ask('OPTIONS', page)).toEqual([200, page, headers]);
+  expect(await ask('GET', app)).toEqual([500, app, headers]);
+  expect(await ask('OPTIONS', `${page}.other.example`)).toEqual([200, undefined, headers]);
+  await restartWith('rest_origins = ["*"]');
+  expect(await ask('OPTIONS', 'https://other.example')).toEqual([200, 'https://other.example', headers]);
 });
 
 it('`runnel lnd create` prints a link and a QR code', async () => {

@@ -11,7 +11,7 @@ import { dropIfStalled, type Client, type Host } from './transport.ts';
 
 /** A message begins with a flag for compression, and four bytes of length. */
 const PREFIX_BYTES = 5;
-const HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
+const HEADERS = { ':status': 200, 'content-type': 'application/grpc', 'grpc-accept-encoding': 'identity' };
 const UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 const MAX_TIMER_MS = 2 ** 31 - 1;
 

@@ -4,10 +4,11 @@ import type { Duplex } from 'node:stream';
 import type { Message } from '@bufbuild/protobuf';
 import { WebSocketServer } from 'ws';
 import { Hangup } from '../../common/hangup.ts';
-import { MAX_REQUEST_BYTES } from '../../features/lnd/limits.ts';
+import { MAX_REQUEST_BYTES, PINGS } from '../../features/lnd/limits.ts';
 import { isDuplex, type Served } from '../../features/lnd/method.ts';
 import * as mapping from '../../features/lnd/serving/rest-mapping.ts';
 import type { StatusError } from '../../features/lnd/status.ts';
+import { keepPinging } from './pings.ts';
 import { bodyMessages, jsonObjects, socketMessages } from './requests.ts';
 import { dropIfStalled, type Host } from './transport.ts';
 
@@ -77,6 +78,8 @@ export function answerWebSocket(host: Host, request: IncomingMessage, socket: Du
   sockets.handleUpgrade(request, socket, head, async (webSocket) => {
     const hangup = new Hangup();
     webSocket.on('error', () => {}).once('close', () => hangup.announce());
+    const isHeldUp = (): boolean => webSocket.isPaused || webSocket.bufferedAmount > 0;
+    keepPinging(request.socket, PINGS.webSocket, () => webSocket.ping('are you there?'), isHeldUp);
     const call = callOf(request, true);
     const named = MACAROON_PROTOCOL.exec(request.headers['sec-websocket-protocol'] ?? '')?.[1];
     const error =

@@ -4,58 +4,65 @@ import { createServer as createHttp2Server, type ServerHttp2Session } from 'node
 import type { Socket } from 'node:net';
 import { createServer as createTlsServer, type Server } from 'node:tls';
 import { REQUEST_TIMEOUT_MS } from '../../api/request-limits.ts';
-import { MAX_CONNECTIONS } from '../../features/lnd/limits.ts';
+import { systemClock } from '../../common/runtime/clock.ts';
+import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
+import { CALLS_WITHOUT_MACAROON, CANCELS, MAX_CONNECTIONS, PINGS } from '../../features/lnd/limits.ts';
 import { isDuplex } from '../../features/lnd/method.ts';
 import type { LndService } from '../../features/lnd/serving/service.ts';
 import { Code, StatusError } from '../../features/lnd/status.ts';
 import { checkCaveat } from './caveats.ts';
+import { Connections, keyOf } from './connections.ts';
+import { answerCors } from './cors.ts';
 import { answerGrpc } from './grpc.ts';
+import { keepPinging } from './pings.ts';
 import { onlyRequest } from './requests.ts';
 import { answerRest, answerWebSocket } from './rest.ts';
-import { Output, type Client, type Host } from './transport.ts';
+import { Output, type Host } from './transport.ts';
 
 /** A test mesh serves both at one port. A client of gRPC offers only HTTP/2, and any other offers HTTP/1.1 too. */
 const ALPN = { grpc: ['h2'], rest: ['http/1.1'], both: ['http/1.1', 'h2'] };
 export type Protocols = keyof typeof ALPN;
 
-/** An idle stream would otherwise outlast a client whose machine has vanished. */
+/** Plain REST has no pings, so its streams would otherwise outlast a client whose machine has vanished. */
 const KEEP_ALIVE_MS = 60_000;
 
-const keyOf = ({ remoteAddress, remotePort }: Client): string => `${remoteAddress} ${remotePort}`;
+/** Node's defaults drop the connection, with all its calls, after 1,000 canceled streams or 100 refused ones. */
+const HTTP2_OPTIONS = {
+  maxSessionMemory: 128,
+  streamResetBurst: CANCELS.burst,
+  streamResetRate: CANCELS.perSecond,
+  maxSessionRejectedStreams: CANCELS.burst,
+  settings: { maxHeaderListSize: 16_384 },
+};
 
 export class LndServer implements Host {
   readonly output = new Output();
   readonly #serviceNow: () => LndService | undefined;
   readonly #credentials: { readonly key: string; readonly cert: string };
   readonly #tls = new Map<Protocols, Server>();
-  readonly #grpc = createHttp2Server({ maxSessionMemory: 128, settings: { maxHeaderListSize: 16_384 } });
-  readonly #rest = createHttpServer((request, response) => void answerRest(this, request, response));
-  readonly #connections = new Set<Socket>();
-  /** The connections that have not shown a valid macaroon, oldest first. These give way to new ones. */
-  readonly #unproven = new Map<string, Socket>();
+  readonly #grpc = createHttp2Server(HTTP2_OPTIONS);
+  readonly #rest = createHttpServer({ keepAliveTimeout: 0 });
+  readonly #connections = new Connections();
+  readonly #unprovenCalls = new RateLimiter(systemClock, CALLS_WITHOUT_MACAROON, MAX_CONNECTIONS);
 
-  /** `serviceNow` returns undefined while this daemon does not run the node. */
-  constructor(credentials: { readonly key: string; readonly cert: string }, serviceNow: () => LndService | undefined) {
+  /** `serviceNow` returns undefined while this daemon does not run the node. Pages of `origins` may call REST. */
+  constructor(
+    credentials: { readonly key: string; readonly cert: string },
+    serviceNow: () => LndService | undefined,
+    origins: readonly string[] = [],
+  ) {
     this.#credentials = credentials;
     this.#serviceNow = serviceNow;
-    this.#rest.on('upgrade', (request, socket, head) => answerWebSocket(this, request, socket, head));
-    this.#grpc.on('session', (session: ServerHttp2Session) => {
-      const { remoteAddress, remotePort } = session.socket;
-      session.on('stream', (stream, headers) => void answerGrpc(this, { remoteAddress, remotePort }, stream, headers));
+    this.#rest.on('request', (request, response) => {
+      if (!answerCors(origins, request, response)) void answerRest(this, request, response);
     });
+    this.#rest.on('upgrade', (request, socket, head) => answerWebSocket(this, request, socket, head));
+    this.#grpc.on('session', (session) => this.#serveSession(session));
   }
 
   accept(socket: Socket, protocols: Protocols): void {
     socket.on('error', () => {});
-    if (this.#connections.size >= MAX_CONNECTIONS) {
-      const [oldest] = this.#unproven;
-      if (oldest === undefined) return void socket.destroy();
-      this.#forget(...oldest).destroy();
-    }
-    const key = keyOf(socket);
-    this.#connections.add(socket);
-    this.#unproven.set(key, socket);
-    socket.once('close', () => this.#forget(key, socket));
+    if (!this.#connections.add(socket)) return void socket.destroy();
     this.#tlsFor(protocols).emit('connection', socket.setNoDelay().setKeepAlive(true, KEEP_ALIVE_MS));
   }
 
@@ -63,15 +70,18 @@ export class LndServer implements Host {
     const service = this.#serviceNow();
     if (service === undefined)
       return new StatusError(Code.unavailable, 'nothing was done, since this daemon does not run the node');
+    const connection = this.#connections.of(client);
     try {
-      await service.serve(served, {
-        ...exchange,
-        checkCaveat: (caveat) => checkCaveat(caveat, client.remoteAddress ?? ''),
-        read: (end) => {
-          if (served.permissions.length > 0) this.#unproven.delete(keyOf(client));
-          return isDuplex(served) ? exchange.read(end) : onlyRequest(exchange.read(end), end);
-        },
-      });
+      await this.#connections.during(connection, () =>
+        service.serve(served, {
+          ...exchange,
+          checkCaveat: (caveat) => checkCaveat(caveat, client.remoteAddress ?? ''),
+          read: (end) => {
+            if (connection !== undefined && served.permissions.length > 0) connection.isProven = true;
+            return isDuplex(served) ? exchange.read(end) : onlyRequest(exchange.read(end), end);
+          },
+        }),
+      );
       return undefined;
     } catch (error) {
       return error as StatusError;
@@ -80,13 +90,20 @@ export class LndServer implements Host {
 
   /** Drops all connections, which clients take as UNAVAILABLE. */
   close(): void {
-    for (const socket of this.#connections) socket.destroy();
+    this.#connections.close();
   }
 
-  #forget(key: string, socket: Socket): Socket {
-    this.#connections.delete(socket);
-    this.#unproven.delete(key);
-    return socket;
+  #serveSession(session: ServerHttp2Session): void {
+    const client = { remoteAddress: session.socket.remoteAddress, remotePort: session.socket.remotePort };
+    const connection = this.#connections.of(client);
+    if (connection === undefined) return session.destroy();
+    keepPinging(connection.socket, PINGS.grpc, () => session.destroyed || session.ping(() => {}));
+    session.on('stream', (stream, headers) => {
+      // The macaroon is checked before this returns.
+      void answerGrpc(this, client, stream, headers);
+      // The limit on cancels is too high to stop a rapid-reset flood (CVE-2023-44487), so this one does.
+      if (!connection.isProven && !this.#unprovenCalls.take(keyOf(client))) session.destroy();
+    });
   }
 
   #tlsFor(protocols: Protocols): Server {

@@ -1,6 +1,6 @@
 /** Serves lnd's API from a daemon. Only a daemon that has one of its ports on loads this file. */
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { dirname } from 'node:path';
 import { fromHostPort, toHostPort } from '../../../protocols/gossip/node-address.ts';
@@ -28,7 +28,10 @@ export function startLndService(options: ServiceOptions, { dataDir, network }: C
   for (const kind of MACAROON_KINDS) {
     const path = macaroonPath(dataDir, networkOf(network), kind);
     const write = async (): Promise<void> => {
-      const macaroon = service.macaroons.of(service.macaroons.standingToken(kind));
+      const token = service.macaroons.standingToken(kind);
+      // Programs have copies of a file, so one without a nonce stays as it is.
+      if (existsSync(path) && readFileSync(path).equals(service.macaroons.withoutNonce(token))) return;
+      const macaroon = service.macaroons.of(token);
       if (!gate.isOpen) await gate.passed();
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
       writeFileDurably(path, macaroon);
@@ -48,7 +51,7 @@ export async function openLndPorts(
   mkdirSync(lndFolder(dataDir), { recursive: true, mode: 0o700 });
   const names = certifiedNames([addresses.grpc ?? [], addresses.rest ?? []].flat(), lnd.names);
   const credentials = ownCertificate(lndFolder(dataDir), names, Date.now());
-  const server = new LndServer(credentials, serviceNow);
+  const server = new LndServer(credentials, serviceNow, lnd.restOrigins);
   const listeners: Server[] = [];
   const close = async (): Promise<void> => {
     const closed = Promise.all(listeners.map((listener) => once(listener.close(), 'close')));

@@ -4,7 +4,7 @@ import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { appInput, token } from '../../api/contract/tokens.ts';
 import { hex } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
-import { hostOrIp, list, type Tables } from '../../api/setting-values.ts';
+import { hostOrIp, integer, list, origin, ORIGIN_EXAMPLE, type Tables } from '../../api/setting-values.ts';
 
 export const methods = {
   createmacaroon: method({
@@ -72,6 +72,11 @@ const listen = z
     return z.NEVER;
   });
 
+/** Apps and browser extensions have origins with schemes of their own, such as `capacitor://localhost`. */
+const anyOrigin = z.union([origin, z.string().regex(/^(\*|(?!https?:)[a-z-]+:\/\/[\w.-]+)$/)], {
+  error: `expected * or an origin (a URL without a path), such as ${ORIGIN_EXAMPLE}`,
+});
+
 export const settings = {
   lnd: z
     .strictObject({
@@ -84,6 +89,13 @@ export const settings = {
       names: list(hostOrIp, 64, 'node.example')
         .default([])
         .describe('Host names and IP addresses under which other machines reach these ports, for the TLS certificate'),
+      restOrigins: list(anyOrigin, 64, ORIGIN_EXAMPLE)
+        .default([])
+        .describe("Origins of web pages that may call lnd's REST API (CORS), or * for all"),
+      // Some apps store an index in 32 bits, and a mistyped one could never be lowered.
+      indexesAfter: integer(0, 1_000_000_000)
+        .default(0)
+        .describe("New invoices, settlements and payments get indexes above this, such as an old lnd node's highest"),
     })
     .describe('The API for programs that are written for lnd'),
 };

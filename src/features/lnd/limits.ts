@@ -11,6 +11,18 @@ export const MAX_PAYMENTS_OF_STREAM = 2_000;
 
 export const MAX_CONNECTIONS = 1_024;
 
+/** A gRPC connection may cancel calls faster than the node can start them. */
+export const CANCELS = { burst: 100_000, perSecond: 20_000 } as const;
+
+/** A gRPC connection is dropped if it makes calls faster than this before it has shown a macaroon. */
+export const CALLS_WITHOUT_MACAROON = { burst: 1_000, perSecond: 33 } as const;
+
+/** These are lnd's defaults. A client that sends nothing for `waitMs` after a ping is dropped. */
+export const PINGS = {
+  grpc: { intervalMs: 60_000, waitMs: 20_000 },
+  webSocket: { intervalMs: 30_000, waitMs: 5_000 },
+} as const;
+
 /** A stream fails if this many events wait for its client. */
 export const MAX_WAITING_EVENTS = 10_000;
 

@@ -13,7 +13,7 @@ import type { NewToken } from '../../api/tokens/token-store.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Node } from '../../node/node.ts';
-import { ALL_PERMISSIONS, ID_VERSION, mint, OWNER_ID } from './macaroon-format.ts';
+import { ALL_PERMISSIONS, ID_VERSION, mint, NONCE_BYTES, OWNER_ID } from './macaroon-format.ts';
 import { ENTITIES, type Permission } from './method.ts';
 import { failure } from './status.ts';
 
@@ -29,6 +29,9 @@ const PERMISSIONS_OF: Readonly<Record<Right, readonly Permission[]>> = {
   refund: [],
   message: [],
 };
+
+const permissionsOf = (token: Token): readonly Permission[] =>
+  token.hasFullAccess === true ? ALL_PERMISSIONS : token.can.flatMap((right) => PERMISSIONS_OF[right]);
 
 /** What a macaroon with a valid signature says. */
 export interface Claim {
@@ -49,9 +52,18 @@ export class Macaroons {
   }
 
   /** Returns the token's macaroon, which is the same each time. */
-  of(token: Token, permissions?: readonly string[]): Uint8Array {
-    const own = token.hasFullAccess === true ? ALL_PERMISSIONS : token.can.flatMap((right) => PERMISSIONS_OF[right]);
-    return mint(this.#rootKeyOf(token.id), token.id, permissions ?? own);
+  of(token: Token): Uint8Array {
+    return mint(this.#rootKeyOf(token.id), token.id, permissionsOf(token));
+  }
+
+  /** Returns the other form in which a macaroon file may hold the token. */
+  withoutNonce(token: Token): Uint8Array {
+    return mint(this.#rootKeyOf(token.id), token.id, permissionsOf(token), new Uint8Array());
+  }
+
+  /** Returns another macaroon each time, since some apps tell their users apart by their macaroons. */
+  bake(token: Token, permissions: readonly string[]): Uint8Array {
+    return mint(this.#rootKeyOf(token.id), token.id, permissions, this.#node.options.randomBytes(NONCE_BYTES));
   }
 
   /** Returns the token behind one of lnd's macaroon files, or behind a root key id. Makes it if it does not exist. */

@@ -98,7 +98,7 @@ export const infoCalls: readonly Served[] = [
       });
       // As in lnd, all macaroons with one root key id are revoked together, and admin.macaroon has the id 0.
       const token = macaroons.standingToken(rootKeyId === 0n ? 'admin' : `key-${rootKeyId}`);
-      return { macaroon: hexOf(macaroons.of(token, named)) };
+      return { macaroon: hexOf(macaroons.bake(token, named)) };
     },
   }),
 ];

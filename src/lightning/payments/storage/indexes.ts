@@ -69,6 +69,17 @@ export function lastIndex(database: Database, name: IndexName): number {
   return Math.max(0, counter?.last ?? 0, ...highest);
 }
 
+/** Makes every later index higher than `last`. Call this before the node loads, since an `IndexCounter` reads only once. */
+export function continueIndexes(database: Database, last: number): void {
+  for (const name of Object.keys(TABLES) as IndexName[])
+    if (lastIndex(database, name) < last)
+      database.run(
+        'INSERT INTO index_counters VALUES (?, ?) ON CONFLICT DO UPDATE SET last = excluded.last',
+        name,
+        last,
+      );
+}
+
 /** Assigns the indexes of one kind. The caller stores each in the same turn. */
 export class IndexCounter {
   readonly #database: Database;

@@ -3,8 +3,9 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
+import { fromBinary } from '@bufbuild/protobuf';
 import { Invoices } from 'lightning/generated/invoices_pb.js';
-import { Lightning } from 'lightning/generated/lightning_pb.js';
+import { Lightning, MacaroonIdSchema } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { State, WalletState } from 'lightning/generated/stateservice_pb.js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -156,6 +157,18 @@ describe('macaroons', () => {
     await expect(addresses.call(newAddress)).rejects.toThrow('was revoked');
     await one.call(listChannels);
     await expect(bake(0n, 'weather:read')).rejects.toThrow('invalid permission entity');
+  });
+
+  test('each has a nonce, so baking the same permissions twice gives two', async () => {
+    const bake = async () =>
+      (await alice.call(bakeMacaroon, { permissions: [{ entity: 'info', action: 'read' }] })).macaroon;
+    const all = [await bake(), await bake(), (await mesh.alice.createmacaroon({})).macaroon, alice.access.macaroon];
+    const nonces = all.map((hex) => {
+      const { identifier } = importMacaroon(Buffer.from(hex, 'hex'));
+      return Buffer.from(fromBinary(MacaroonIdSchema, identifier.subarray(1)).nonce).toString('hex');
+    });
+    expect([...new Set(nonces)]).toEqual(all.map(() => expect.stringMatching(/^\w{32}$/)));
+    for (const hex of all) await alice.with(hex).call(getInfo);
   });
 
   test("a restricted token that has taken one of lnd's names gains nothing by it", async () => {

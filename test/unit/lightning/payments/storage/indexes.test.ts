@@ -6,7 +6,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
 import type { Database } from '../../../../../src/common/storage/database.ts';
 import { SeenIndexes } from '../../../../../src/devnet/testing/simulated/invariants/indexes.ts';
-import { IndexCounter, indexesMigration } from '../../../../../src/lightning/payments/storage/indexes.ts';
+import {
+  continueIndexes,
+  IndexCounter,
+  indexesMigration,
+} from '../../../../../src/lightning/payments/storage/indexes.ts';
 import type { PaymentsByIndex } from '../../../../../src/lightning/payments/storage/payment-store.ts';
 import { PaymentsReader } from '../../../../../src/lightning/payments/storage/payments-reader.ts';
 import { paymentsMigrations } from '../../../../../src/lightning/payments/storage/schema.ts';
@@ -103,6 +107,20 @@ describe('an index', () => {
     expect(seen.look(database)).toEqual([]);
     database.run(sql);
     expect(seen.look(database)).toEqual([expect.stringContaining(fault)]);
+  });
+
+  it("continues another node's indexes, and never lowers one", () => {
+    const database = earlier(5, 2);
+    const reader = new PaymentsReader(database);
+    continueIndexes(database, 3);
+    expect(next(database)).toEqual([6, 6, 4]);
+    for (const last of [700, 700, 9, 0]) {
+      continueIndexes(database, last);
+      expect(next(database)).toEqual([701, 701, 701]);
+    }
+    expect(reader.invoicesByIndex('add_index', ALL).map(({ addIndex }) => addIndex)).toEqual(upTo(5));
+    database.execute('DELETE FROM invoices; DELETE FROM payments');
+    expect(next(database)).toEqual([701, 701, 701]);
   });
 
   it('goes on from the sound rows if a row or a counter is damaged', () => {
