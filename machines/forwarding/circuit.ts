@@ -74,6 +74,14 @@ export type CircuitEvent =
       /** This HTLC's share of the fee for a just-in-time channel. We deduct it from the forwarded amount (bLIP 25). */
       readonly extraFeeMsat?: Msat;
     }
+  /** A hook is to decide about the forward. */
+  | { readonly type: 'intercept' }
+  /** The hook lets the forward go on. It is then checked like a new one. */
+  | { readonly type: 'resume' }
+  /** The hook fails the forward, or has not answered in time. */
+  | { readonly type: 'hookFailed'; readonly failure: CircuitFailure }
+  /** The hook takes the place of the next node, and knows the preimage. */
+  | { readonly type: 'hookSettled'; readonly paymentPreimage: Uint8Array }
   /** The onion names a just-in-time channel that we have promised to open for this payment (bLIP 52). */
   | { readonly type: 'hold' }
   /** The forward was waiting for a just-in-time channel, but that channel is not available. */
@@ -140,7 +148,7 @@ export type CircuitEffect =
 
 export type CircuitActor = ActorRefFrom<typeof forwardingMachine>;
 
-/** Creates a circuit. Its first event must be `forward` or `hold`. */
+/** Creates a circuit. Its first event must be `forward`, `hold`, `intercept` or `htlcRefused`. */
 export function createCircuit(data: CircuitData, emit: (effect: CircuitEffect) => void): CircuitActor {
   return createActor(cachedLogic(forwardingMachine), { input: { data, emit } }).start();
 }

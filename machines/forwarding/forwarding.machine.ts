@@ -111,6 +111,11 @@ export const forwardingMachine = setup({
       data: { outgoing: { ...outgoing, amountMsat: outgoing.amountMsat - extraFeeMsat } },
     })),
     failHeld: step('noChannel', (_data, { failure }) => fail({ by: 'us', failure })),
+    failForHook: step('hookFailed', (_data, { failure }) => fail(failure)),
+    settleForHook: step('hookSettled', ({ outgoing }, { paymentPreimage }) => ({
+      data: { ...known(paymentPreimage), outgoing: { ...outgoing, channelIndex: undefined } },
+      effects: [{ type: 'fulfillIncoming', paymentPreimage }],
+    })),
     noteOffered: step('htlcOffered', ({ outgoing }, { id }) => ({ data: { outgoing: { ...outgoing, id } } })),
     forgetOffered: always(({ outgoing }) => ({ data: { outgoing: { ...outgoing, id: undefined } } })),
     failTemporarily: step('htlcRefused', (_data, { channelUpdate }) =>
@@ -155,6 +160,20 @@ export const forwardingMachine = setup({
           { target: 'offering', actions: ['noteChannel', 'offer'] },
         ],
         hold: 'held',
+        intercept: 'intercepted',
+        htlcRefused: { target: 'failing', actions: 'failTemporarily' },
+      },
+    },
+    intercepted: {
+      description:
+        "A hook, which is a program of the node's owner, resumes, fails or settles the forward. Without an answer, " +
+        'the forward fails 20 blocks before the incoming HTLC expires. (BOLT 2, "Forwarding HTLCs")',
+      on: {
+        resume: 'received',
+        hookSettled: { target: 'settling', actions: 'settleForHook' },
+        hookFailed: { target: 'failing', actions: 'failForHook' },
+        htlcReceived: {},
+        htlcEnded: 'failed',
       },
     },
     offering: {
@@ -254,7 +273,9 @@ export const forwardingMachine = setup({
       },
     },
     settled: {
-      description: 'Both HTLCs are fulfilled. This node earned the fee. (BOLT 2, "Normal Operation")',
+      description:
+        'Both HTLCs are fulfilled, or a hook has settled the incoming one. This node earned the fee. ' +
+        '(BOLT 2, "Normal Operation")',
       tags: ['finished'],
       on: { htlcFulfilled: {} },
     },

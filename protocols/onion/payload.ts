@@ -13,6 +13,8 @@ export interface ForwardPayload {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
   readonly shortChannelId: bigint;
+  /** Application-specific TLV records from the sender to this node. */
+  readonly customRecords?: readonly RawRecord[];
 }
 
 /** The payload of the final node. */
@@ -133,6 +135,7 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
   const payload = unblinded(bytes, decodePayload(bytes));
   if (payload.amp !== undefined) refuseRecords(bytes, (type) => type === AMP_TYPE, 'before the final hop');
   return {
+    ...customRecordsIn(bytes),
     amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
     outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
     shortChannelId: required(payload.shortChannelId, 6n, 'short_channel_id'),
@@ -145,10 +148,9 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
  */
 export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
   const { shortChannelId: _notForUs, ...payload } = unblinded(bytes, decodeMaybeSpontaneous(bytes));
-  const customRecords = decode(rawTlvStream, bytes).filter(({ type }) => isCustomType(type));
   return {
     ...payload,
-    ...(customRecords.length > 0 && { customRecords }),
+    ...customRecordsIn(bytes),
     amtToForwardMsat: required(payload.amtToForwardMsat, 2n, 'amt_to_forward'),
     outgoingCltvValue: required(payload.outgoingCltvValue, 4n, 'outgoing_cltv_value'),
   };
@@ -200,6 +202,11 @@ function unblinded(bytes: Uint8Array, decoded: ReturnType<typeof decodePayload>)
   if (encryptedRecipientData !== undefined || currentPathKey !== undefined)
     refuseRecords(bytes, (type) => BLINDED_FORWARD_TYPES.includes(type), 'outside a blinded path');
   return payload;
+}
+
+function customRecordsIn(bytes: Uint8Array): Pick<FinalPayload, 'customRecords'> {
+  const customRecords = decode(rawTlvStream, bytes).filter(({ type }) => isCustomType(type));
+  return customRecords.length > 0 ? { customRecords } : {};
 }
 
 /** Throws `OnionPayloadError` for the first forbidden record. `place` says where such a record is forbidden. */

@@ -1,7 +1,7 @@
 /**
  * The texts that a node may send to another node. A message for the owner may name balances, UTXOs or other peers, so
  * nothing that sends a text accepts a `string`. The only way to make a `PeerText` is to write it out in the source with
- * the tag `peerText`, so a search for that tag lists all that a peer can read.
+ * the tag `peerText`, so a search for that tag and for `ownersText` lists all that a peer can read.
  */
 import { fromString } from 'uint8arrays/from-string';
 import { hexOf } from '../hex.ts';
@@ -38,6 +38,9 @@ export const joined = <Name extends string>(
   names: readonly (Name & Fixed<Name>)[],
   separator: ', ' | ' and ' | ' or ',
 ): PeerText => names.join(separator) as PeerText;
+
+/** Passes on a text that the owner's own program has written for the peer. */
+export const ownersText = (text: string): PeerText => text as PeerText;
 
 const MAX_TEXT_BYTES = 1_000;
 

@@ -13,6 +13,7 @@ import { feedMethods } from './contract/feed.ts';
 import { forwardsMethods } from './contract/forwards.ts';
 import { graphMethods } from './contract/graph.ts';
 import { holdInvoicesMethods } from './contract/hold-invoices.ts';
+import { hooksMethods } from './contract/hooks.ts';
 import { invoicesMethods } from './contract/invoices.ts';
 import { labelsMethods } from './contract/labels.ts';
 import { manualPaymentsMethods } from './contract/manual-payments.ts';
@@ -86,6 +87,7 @@ export const coreContract = {
   ...manualPaymentsMethods,
   ...routesMethods,
   ...forwardsMethods,
+  ...hooksMethods,
   ...graphMethods,
   ...suggestionsMethods,
   ...messagesMethods,

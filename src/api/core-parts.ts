@@ -44,6 +44,7 @@ import type { GossipService } from '../lightning/gossip/gossip-service.ts';
 import type { ChannelUpdates } from '../lightning/gossip/own/channel-updates.ts';
 import type { OwnAnnouncements } from '../lightning/gossip/own/own-announcements.ts';
 import type { PeerAliases } from '../lightning/gossip/peer-aliases.ts';
+import type { ChannelHook } from '../lightning/hooks/channel-hook.ts';
 import type { LspsLink } from '../lightning/lsps/lsps-link.ts';
 import type { OfferHub } from '../lightning/offers/offer-hub.ts';
 import type { Messenger } from '../lightning/onion-messages/messenger.ts';
@@ -171,6 +172,7 @@ export interface NetworkParts {
   readonly chosenPeers: Set<NodeId>;
   readonly opener: ChannelOpener;
   readonly accepter: ChannelAccepter;
+  readonly channelHook: ChannelHook;
   readonly backups: Backups;
   readonly graph: ChannelGraph;
   readonly liquidity: MissionControl;

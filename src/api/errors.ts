@@ -105,6 +105,7 @@ const known: readonly {
   { code: /^(token_expired|token_revoked)$/, kind: 'unauthorized', hint: 'ask the owner of the node for a new token' },
   { code: /^tower_unknown$/, kind: 'notFound', hint: '`runnel towers` shows the towers of this node' },
   { code: /^tower_exists$/, kind: 'conflict' },
+  { code: /^hook_exists$/, kind: 'conflict', hint: "stop the other program, which may use lnd's API, and try again" },
   {
     code: /^tower_unreachable$/,
     kind: 'unavailable',

@@ -51,6 +51,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
       timeValuePpb: config.routing.timeValuePpb,
     },
     peerShares: config.jamming,
+    requiredHooks: config.hooks.required,
     journalLimits: config.journal,
     signingDelayMs: SIGNING_DELAY_MS,
   } satisfies Partial<NodeOptions>;

@@ -18,6 +18,7 @@ import type { ContributionRule } from './channels/opening/contributions.ts';
 import type { PeerSources } from './discovery/peer-sources.ts';
 import type { AnnouncerTimes } from './gossip/announcer-times.ts';
 import type { SignatureChecker } from './gossip/verify/signature-checker.ts';
+import type { HookOptions } from './hooks/hook-point.ts';
 import type { Network } from './network/network.ts';
 import type { TowerTransport } from './network/tower-transport.ts';
 import type { Addresses } from './payments/addresses/addresses.ts';
@@ -76,6 +77,7 @@ export interface LightningOptions extends FeatureTerms {
   readonly fitsHtlcsToWallet?: boolean;
   /** The node fails keysend and AMP payments for which it has issued no invoice (default: it accepts them). */
   readonly refusesSpontaneous?: boolean;
+  readonly requiredHooks?: HookOptions['requiredHooks'];
   /** The maximum value of HTLCs in flight whose on-chain claims the wallet could not pay for. See `FeeReserve`. */
   readonly maxUnbackedSat?: Sat;
   /** The fee reserve while no HTLC is in flight (default: see `FeeReserve.neededSat`). */

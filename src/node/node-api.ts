@@ -11,6 +11,7 @@ import { feeEstimatesApi } from '../api/answers/fee-estimates-api.ts';
 import { feedApi } from '../api/answers/feed-api.ts';
 import { withFundsHint } from '../api/answers/funds-hints.ts';
 import { graphApi } from '../api/answers/graph-api.ts';
+import { hooksApi } from '../api/answers/hooks-api.ts';
 import { infoApi } from '../api/answers/info-api.ts';
 import { messagesApi } from '../api/answers/messages-api.ts';
 import { overviewApi } from '../api/answers/overview-api.ts';
@@ -85,6 +86,7 @@ export function nodeApi(node: Node): NodeApi {
     ...manualPaymentsApi(node),
     ...routesApi(node),
     ...forwardsApi(node),
+    ...hooksApi(node),
     ...tokensApi(node),
   });
   const all: NodeApi = Object.assign({}, api, ...Object.values(node.features).map((feature) => feature.api));

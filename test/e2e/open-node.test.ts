@@ -10,8 +10,11 @@ import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { stringify } from 'smol-toml';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { sha256 } from '../../protocols/crypto/hash.ts';
+import { bytesOf, hexOf } from '../../protocols/hex.ts';
 import { openNode, type EmbeddedNode, type NodeOptions } from '../../src/daemon/embedded/open-node.ts';
 import { ChainProcess } from '../../src/devnet/cluster/chain-process.ts';
+import { payFromFaucet } from '../../src/devnet/cluster/chain/faucet.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { ProcessGroup } from '../../src/devnet/cluster/process.ts';
 import { programPath } from '../../src/devnet/cluster/programs.ts';
@@ -20,6 +23,7 @@ import { ApiError, ConnectionError, createClient, findApi } from '../../src/sdk/
 import { payer } from '../../src/sdk/pay/payer.ts';
 import { paywall } from '../../src/sdk/paywall/paywall.ts';
 import { chainKind, compilePrograms, repo } from '../harness/cluster/programs.ts';
+import { GHOST, PREIMAGE } from '../harness/hooks.ts';
 import { startReceiver } from '../harness/webhook-receiver.ts';
 
 const patiently = { timeout: 60_000 };
@@ -280,6 +284,53 @@ describe('opening', () => {
     } finally {
       for (const server of [taken, gate]) server.close();
     }
+  });
+});
+
+describe('hooks', () => {
+  it('decide about a channel and a forward, in this process and in a program that is killed and started again', async () => {
+    const [payer, hub] = [
+      await open('payer'),
+      await open('hub', { hooks: { required: ['forwards', 'channels'] }, apiPort: 0 }),
+    ];
+    for (const node of [payer, hub])
+      await payFromFaucet(chain.rpc, [{ address: (await node.newaddress()).address, amountSat: 2_000_000n }]);
+    await chain.mine(1);
+    await vi.waitFor(async () => expect((await payer.utxos()).utxos).toMatchObject([{ confirmations: 1 }]), patiently);
+    const { nodeId, addresses } = await hub.getinfo();
+    await payer.connect({ nodeId, address: addresses[0] });
+    await expect(payer.open({ nodeId, amountSat: 500_000n })).rejects.toThrow('channel rejected');
+    await hub.acceptChannels(() => 'accept');
+    await payer.open({ nodeId, amountSat: 500_000n });
+    await chain.mine(6);
+    await vi.waitFor(async () => expect((await payer.channels()).channels.some(isUsable)).toBe(true), patiently);
+
+    const program = async (decide: string) => {
+      const source = `import { createClient, findApi } from 'runnel/client';
+        await createClient(findApi('hub')).interceptForwards(${decide}); console.log('attached');`;
+      const child = spawn(process.execPath, ['--input-type=module', '-e', source], { cwd: folder });
+      children.push(child);
+      await once(child.stdout, 'data');
+      return child;
+    };
+    const crashing = await program("() => process.kill(process.pid, 'SIGKILL')");
+    const crashed = once(crashing, 'exit');
+    const [{ blockHeight }, { channels }] = [await payer.getinfo(), await payer.channels()];
+    const hop = {
+      nodeId,
+      shortChannelId: channels[0]!.shortChannelId!,
+      amountMsat: 5_000_000n,
+      cltvExpiry: blockHeight + 99,
+    };
+    const hops = [
+      hop,
+      { ...hop, nodeId: GHOST.nodeId, shortChannelId: GHOST.shortChannelId, cltvExpiry: blockHeight + 40 },
+    ];
+    const payment = payer.sendroute({ target: hexOf(sha256(bytesOf(PREIMAGE))), route: { hops } });
+    await crashed;
+    await vi.waitFor(() => hub.interceptForwards(() => ({ preimage: PREIMAGE })), patiently);
+    expect(await payment).toMatchObject({ status: 'succeeded', preimage: PREIMAGE });
+    await Promise.all([payer.close(), hub.close()]);
   });
 });
 

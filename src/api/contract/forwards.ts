@@ -30,6 +30,10 @@ export const forward = z
         description: 'Channel that the payer requested; present if this node used a different channel to the same peer',
       }),
     }),
+    settledByHook: z
+      .literal(true)
+      .optional()
+      .meta({ description: 'A hook gave the preimage, so this node also keeps the outgoing amount' }),
     feeMsat: msat.meta({ description: 'Fee earned; 0 unless the forward is settled' }),
     lostMsat: msat
       .optional()

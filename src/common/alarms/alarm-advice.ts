@@ -123,6 +123,11 @@ export const alarmAdvice = {
   /** The chain backend is unreachable, so the node cannot monitor its deadlines. */
   chain_away:
     'on a light node, check the network connection, and chain.peers if it is set; with bitcoind, check that it runs, and that chain.rpc_url and its login are right; on-chain deadlines keep running meanwhile',
+  /** A required hook is not attached. */
+  hook_missing: 'start the program that decides, or remove the setting hooks.required and restart the node',
+  /** A hook has left a forward unanswered for ten minutes. */
+  hook_silent:
+    'unless the hook queues forwards on purpose, restart or stop its program; the node fails each forward before it could cause a force close',
   /** Sales in a currency are refused, since its exchange rate is missing or implausible. */
   rate_refused: 'retry with `runnel rate <currency>`, which says what to do; the alarm clears with the next valid rate',
   /** Tor is unreachable, has no circuit, or does not publish an onion service of this daemon. */

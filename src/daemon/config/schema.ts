@@ -1,7 +1,3 @@
-/**
- * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
- * flag, its check, its default and its help all come from here.
- */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../../machines/forwarding/balance-fee.ts';
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
@@ -32,6 +28,11 @@ import {
 } from '../../api/setting-values.ts';
 import { featureSettings } from '../../features/all/contract.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
+/**
+ * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
+ * flag, its check, its default and its help all come from here.
+ */
+import { hookKinds } from '../../lightning/hooks/hook-point.ts';
 import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { connectionSettings, relaySettings } from './connection-settings.ts';
 import { oneSocket } from './one-socket.ts';
@@ -240,6 +241,13 @@ export const configSchema = z.strictObject({
         .describe('Seconds after which an unresolved forward counts as held'),
     })
     .describe('Limits against jamming'),
+  hooks: z
+    .strictObject({
+      required: list(z.enum(hookKinds, { error: 'expected forwards or channels' }), hookKinds.length, 'forwards')
+        .default([])
+        .describe('`forwards`, `channels` or both: refuse them while no hook is attached to decide about them'),
+    })
+    .describe('Programs that decide about forwards and inbound channels'),
   routing: z
     .strictObject({
       attemptCostMsat: amount(0n, 1_000_000_000n)

@@ -11,6 +11,13 @@ import { untilUp } from './until-up.ts';
 
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/api-error.ts';
 export type { EventSubscription, EventType, Input, NodeEvent, Output } from '../../sdk/client/client.ts';
+export type {
+  ChannelDecision,
+  ChannelRequest,
+  ForwardDecision,
+  Hook,
+  InterceptedForward,
+} from '../../sdk/client/client.ts';
 export type { RateFunction, RateOptions } from '../config/rate-functions.ts';
 export type { NodeOptions, Settings } from './options.ts';
 

@@ -5,6 +5,7 @@ import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../sdk/client/client.ts';
 import { EventQueue, typesQuery } from '../../sdk/client/event-queue.ts';
 import { withFollow } from '../../sdk/client/follow-feed.ts';
+import { hooksOf } from '../../sdk/client/hooks.ts';
 import type { NodeThread } from './node-thread.ts';
 
 /** Makes the typed client of the node in a thread. */
@@ -15,6 +16,7 @@ export function threadClient(thread: NodeThread): Client {
   return {
     // A thread that has ended does not come back.
     ...withFollow(methods, 0),
+    ...hooksOf(methods, false),
     async events(types) {
       let cancel: (() => void) | undefined;
       const queue = new EventQueue(thread.url, () => cancel?.());

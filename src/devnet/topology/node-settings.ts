@@ -24,7 +24,7 @@ function table<Shape extends Record<string, z.ZodType>>(what: string, shape: Sha
   return fields(what, loose) as unknown as z.ZodType<Given<Values>, Typed<Values>>;
 }
 
-const { color, legacyClose, policy, jamming, routing, channel, liquidity, provider } = configSchema.shape;
+const { color, legacyClose, policy, jamming, hooks, routing, channel, liquidity, provider } = configSchema.shape;
 const { followIntervalSeconds, followBurst, ...ofOneChannel } = policy.shape;
 const {
   zeroConfPeers: _needsNodeIds,
@@ -57,6 +57,7 @@ export const nodeSettings = {
     .superRefine(checkFollowing)
     .optional(),
   jamming: table('jamming', jamming.shape).optional(),
+  hooks: table('hooks', hooks.shape).optional(),
   routing: table('routing', routing.shape).optional(),
   channel: table("a node's terms for channels", terms).optional(),
   liquidity: table('the limits for buying liquidity', buying).optional(),

@@ -41,6 +41,8 @@ export type EntryKind = (typeof entryKinds)[number];
 export const WALLET = 'wallet';
 /** This account takes receipts whose channels the node no longer knows. */
 export const UNASSIGNED = 'unassigned';
+/** The description of a receipt that has no invoice, since a hook has settled a forward. */
+export const SETTLED_BY_HOOK = 'settled by a hook';
 
 /** One amount that came into an account (positive) or left it (negative). */
 export interface BookEntry {

@@ -119,10 +119,14 @@ export class HtlcBookings {
 function legsOfCircuit(row: CircuitRow): Leg[] {
   const { state, outgoing_channel: channelIndex, outgoing_htlc_u64: id } = row;
   const isBooked = state === 'settled' || state === 'lost';
-  if (channelIndex === null || id === null || !(isBooked || row.has_preimage === 1)) return [];
+  if (!(isBooked || row.has_preimage === 1)) return [];
   const bookedMs = isBooked ? (row.finished_ms ?? undefined) : undefined;
-  const outgoing: Leg = { channelIndex, direction: 'offered', id, amountMsat: row.outgoing_msat, bookedMs };
-  if (state !== 'settled') return [outgoing];
+  // A forward that a hook has settled has no outgoing HTLC.
+  const outgoing: Leg[] =
+    channelIndex === null || id === null
+      ? []
+      : [{ channelIndex, direction: 'offered', id, amountMsat: row.outgoing_msat, bookedMs }];
+  if (state !== 'settled') return outgoing;
   const incoming = { channelIndex: row.incoming_channel, id: row.incoming_htlc_u64, amountMsat: row.incoming_msat };
-  return [outgoing, { direction: 'received', bookedMs, ...incoming }];
+  return [...outgoing, { direction: 'received', bookedMs, ...incoming }];
 }

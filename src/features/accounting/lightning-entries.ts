@@ -10,7 +10,7 @@ import { readOutcome } from '../../lightning/payments/storage/payment-rows.ts';
 import { readTakenAmounts } from '../../lightning/payments/storage/taken-parts.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';
-import { UNASSIGNED, type BookEntry } from './entry.ts';
+import { SETTLED_BY_HOOK, UNASSIGNED, type BookEntry } from './entry.ts';
 import type { ChannelAmount, JournalReceipts } from './journal-receipts.ts';
 
 export interface CircuitRow {
@@ -223,14 +223,15 @@ export class LightningEntries {
     return sound.flatMap((row): BookEntry[] => {
       const common = { timeMs: row.finished_ms, reference: hexOf(row.payment_hash) };
       const outgoing = { amountMsat: -row.outgoing_msat, ...this.#channel(row.outgoing_channel), ...common };
-      if (row.state === 'lost') return [{ kind: 'forwardLoss', ...outgoing }];
+      const isSettledByHook = row.outgoing_channel === null;
+      if (row.state === 'lost') return isSettledByHook ? [] : [{ kind: 'forwardLoss', ...outgoing }];
       const incoming = this.#channel(row.incoming_channel);
       const feeMsat = row.incoming_msat - row.outgoing_msat;
-      return [
-        { kind: 'forward', amountMsat: row.outgoing_msat, ...incoming, ...common },
-        asSale({ kind: 'forwardFee', amountMsat: feeMsat, ...incoming, ...common }, row.buyer),
-        { kind: 'forward', ...outgoing },
-      ];
+      const passed = { amountMsat: row.outgoing_msat, ...incoming, ...common };
+      const fee = asSale({ kind: 'forwardFee', amountMsat: feeMsat, ...incoming, ...common }, row.buyer);
+      return isSettledByHook
+        ? [{ kind: 'receipt', description: SETTLED_BY_HOOK, ...passed }, fee]
+        : [{ kind: 'forward', ...passed }, fee, { kind: 'forward', ...outgoing }];
     });
   }
 

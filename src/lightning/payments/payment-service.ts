@@ -3,6 +3,8 @@ import type { Invoice, RouteHint } from '../../../protocols/invoice/invoice.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
+import type { ForwardAnswer, ForwardQuestion } from '../hooks/forward-hook.ts';
+import type { HookPoint } from '../hooks/hook-point.ts';
 import type { RouteRequest } from '../routing/route-request.ts';
 import type { Spender } from './budgets/budget.ts';
 import type { DayLimits } from './budgets/budgets.ts';
@@ -346,6 +348,19 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   /** Makes the node hold incoming HTLCs, to simulate jamming. Only for nodes of a test mesh. */
   keepHtlcs(terms: InterceptTerms): Promise<InterceptedHtlcs> {
     return this.#actors.command(() => this.#actors.interceptor.set(terms));
+  }
+
+  get forwardHooks(): HookPoint<ForwardQuestion> {
+    return this.#actors.forwardHook.point;
+  }
+
+  isIntercepted(id: string): boolean {
+    return this.#actors.forwardHook.has(id);
+  }
+
+  /** Resolves with whether a hook's answer was applied. Rejects with `PaymentError`. */
+  decideForward(id: string, answer: ForwardAnswer): Promise<boolean> {
+    return this.#actors.command(() => this.#actors.forwardHook.decide(id, answer));
   }
 
   acceptedHtlcs(): AcceptedHtlc[] {

@@ -197,6 +197,8 @@ export interface ForwardRecord {
   readonly outgoingChannelIndex: number | undefined;
   readonly outgoingHtlcId: bigint | undefined;
   readonly outgoingMsat: Msat;
+  /** A hook gave the preimage, so no outgoing HTLC was offered, and we keep `outgoingMsat` too. */
+  readonly isSettledByHook: boolean;
   /**
    * The fee that we earned. It is 0 until the forward is settled. If we lost the forwarded amount, the value is
    * negative.

@@ -24,7 +24,7 @@ export interface PeerRouterOptions {
   readonly channels: ChannelManager;
   readonly backlog: Pick<Backlog, 'run'>;
   readonly opener: Pick<ChannelOpener, 'signed'>;
-  readonly accepter: Pick<ChannelAccepter, 'accept'>;
+  readonly accepter: Pick<ChannelAccepter, 'accept' | 'peerDisconnected'>;
   readonly peerLog: PeerLog;
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
@@ -69,6 +69,7 @@ export class PeerRouter implements PeerHandlers {
     const sendAgain = channels.connectionEnded(nodeId);
     backlog.run(nodeId, 0, (turn) => {
       sendAgain();
+      this.#options.accepter.peerDisconnected(nodeId);
       this.#tellChannels(nodeId, { type: 'disconnected' }, turn);
     });
     this.#options.onPeer(nodeId, false);

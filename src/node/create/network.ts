@@ -31,6 +31,7 @@ import { ChannelUpdates } from '../../lightning/gossip/own/channel-updates.ts';
 import { OwnAnnouncements } from '../../lightning/gossip/own/own-announcements.ts';
 import { PeerAliases } from '../../lightning/gossip/peer-aliases.ts';
 import type { LightGossip } from '../../lightning/gossip/unchecked.ts';
+import { ChannelHook } from '../../lightning/hooks/channel-hook.ts';
 import { Backlog } from '../../lightning/peers/backlog.ts';
 import { initFeatures, nodeFeatures, asChosen, withAttestation } from '../../lightning/peers/offered-features.ts';
 import { peerLog } from '../../lightning/peers/peer-log.ts';
@@ -45,7 +46,7 @@ import { Router } from '../../lightning/routing/router.ts';
 type Earlier = ChannelParts &
   StreamRows &
   ChainParts &
-  Pick<CoreParts, 'nodeId' | 'dispatcher' | 'risk'> &
+  Pick<CoreParts, 'nodeId' | 'dispatcher' | 'risk' | 'tasks'> &
   Pick<ChannelAccepterOptions, 'isJit' | 'refuseChannels'> & { readonly isOwnLsp: (nodeId: NodeId) => boolean };
 
 export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkParts {
@@ -155,6 +156,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     newAlias: () => newAlias(channels, randomBytes),
     blockHeight: () => feed.height,
   };
+  const channelHook = new ChannelHook({ ...options, alarms: earlier.alarms, tasks: earlier.tasks });
   const couldCloseAnother = (): boolean => earlier.reserve.couldCloseAnotherZeroFee(opening.feeEstimate());
   return {
     peers,
@@ -178,8 +180,11 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
         hasFeature(peers.features(nodeId), 'zero_fee_commitments'),
       fund: (requests, choice) => funding.fund(requests, choice),
     }),
+    channelHook,
     accepter: new ChannelAccepter({
       ...opening,
+      hook: channelHook,
+      channelPolicy: options.channelPolicy,
       isJit: earlier.isJit,
       maxUnfunded: options.maxUnfunded,
       fundsTogether: (nodeId) => peers.fundsTogether(nodeId),

@@ -17,7 +17,7 @@ import { channelDirectory } from '../../lightning/payments/switch/channel-direct
 type Earlier = ChannelParts &
   ChainParts &
   NetworkParts &
-  Pick<CoreParts, 'nodeId' | 'dispatcher' | 'tokens' | 'streams' | 'moneyFeed' | 'slots' | 'risk'> & {
+  Pick<CoreParts, 'nodeId' | 'dispatcher' | 'tokens' | 'streams' | 'moneyFeed' | 'slots' | 'risk' | 'tasks'> & {
     readonly orders: () => Orders;
   } & Pick<PaymentSenderOptions, 'refusePayment'>;
 
@@ -85,6 +85,9 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
     isGraphLoading: () => gossip.progress.isLoading,
     losses: earlier.unbackedLimit,
     refusesSpontaneous: options.refusesSpontaneous,
+    requiredHooks: options.requiredHooks,
+    alarms,
+    tasks: earlier.tasks,
     peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
     awaitsPeer: (channelIndex) => waking.isAwaitedAtStart(channelIndex),
     directory: channelDirectory({

@@ -5,6 +5,7 @@ import { typedMethods, type Methods } from './client-methods.ts';
 import { subscribe } from './event-subscription.ts';
 import { checkFailover, type FailoverOptions } from './failover-options.ts';
 import { withFollow, type Follow } from './follow-feed.ts';
+import { hooksOf, type Hooks } from './hooks.ts';
 import { LeaderCalls } from './leader-calls.ts';
 import { openCallsAtLeader, subscribeAtLeader } from './leader-streams.ts';
 import { kindOfCall, withKey } from './repeating.ts';
@@ -18,13 +19,15 @@ export type { Decoded } from '../../api/contract/decode.ts';
 export type { FeedEvent, FeedType, WebhookPayload } from './feed-types.ts';
 export type { DaemonAddress, FailoverOptions } from './failover-options.ts';
 export type { FollowOptions } from './follow-feed.ts';
+export type { ChannelDecision, ForwardDecision, Hook, HookOptions } from './hooks.ts';
+export type { ChannelRequest, InterceptedForward } from '../../api/contract/hooks.ts';
 export { ApiError, ConnectionError, type ErrorKind } from '../../api/errors.ts';
 export type { EventType, NodeEvent } from '../../api/events.ts';
 export type { ChannelRef, StateValue } from '../../api/fields.ts';
 export { fingerprintOf } from '../../adapters/tcp/fingerprint.ts';
 export type { ClientOptions } from './transport.ts';
 
-export interface Client extends Methods {
+export interface Client extends Methods, Hooks {
   /**
    * Subscribes to events of the given types, or to all events. Resolves once the stream is open; no later event is
    * missed while it stays open. A client with several addresses opens a lost stream again at the leader, and then calls
@@ -41,7 +44,12 @@ export interface Client extends Methods {
 export function createClient(options: ClientOptions | FailoverOptions): Client {
   if ('urls' in options) return clientOfLeader(options);
   const methods = typedMethods(options.url, (name, input, signal) => callOver(options, name, input, signal));
-  return { ...withFollow(methods), events: (types) => subscribe(options, types), calls: () => openCalls(options) };
+  return {
+    ...withFollow(methods),
+    ...hooksOf(methods),
+    events: (types) => subscribe(options, types),
+    calls: () => openCalls(options),
+  };
 }
 
 function clientOfLeader(options: FailoverOptions): Client {
@@ -54,6 +62,7 @@ function clientOfLeader(options: FailoverOptions): Client {
   });
   return {
     ...withFollow(methods),
+    ...hooksOf(methods),
     events: (types, onResumed) => subscribeAtLeader(leaders, url, types, onResumed),
     calls: () => openCallsAtLeader(leaders, url),
   };

@@ -1,8 +1,8 @@
 import { unfakedClock } from '../../adapters/process/timers.ts';
-import { ApiError } from '../../api/errors.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { Methods } from './client-methods.ts';
 import type { AnyFeedType, FeedEvent, FeedType } from './feed-types.ts';
+import { isPassingError, RETRY_MS, WAIT_SECONDS } from './long-polling.ts';
 
 export interface FollowOptions<Type extends AnyFeedType = FeedType> {
   /** The id of the last event that the caller has handled. Without it, the feed begins with its first event. */
@@ -18,14 +18,6 @@ export interface FollowOptions<Type extends AnyFeedType = FeedType> {
 export type Follow = <Type extends AnyFeedType = FeedType>(
   options?: FollowOptions<Type>,
 ) => AsyncGenerator<FeedEvent<AnyFeedType> & { type: Type }, void>;
-
-/** Proxies often end a request that is silent for 30 or 60 seconds. */
-const WAIT_SECONDS = 25;
-const RETRY_MS = 1_000;
-
-/** A proxy before a node that restarts answers with a page of its own, which counts as `bad_answer`. */
-const mayPass = (error: unknown): boolean =>
-  error instanceof ApiError && error.kind === 'unavailable' && error.code !== 'untrusted';
 
 /** Adds `follow` to the methods of a client. */
 export function withFollow(methods: Methods, defaultRetries = 300): Methods & { follow: Follow } {
@@ -46,7 +38,7 @@ export function withFollow(methods: Methods, defaultRetries = 300): Methods & { 
         failures = 0;
       } catch (error) {
         if (isAborted()) return;
-        if (!mayPass(error) || ++failures > retries) throw error;
+        if (!isPassingError(error) || ++failures > retries) throw error;
         await sleep(unfakedClock, RETRY_MS, signal);
       }
     }

@@ -66,6 +66,7 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
   forwarding: {
     order: [
       'received',
+      'intercepted',
       'offering',
       'held',
       'waiting',

@@ -28,6 +28,7 @@ const budgets = '[deadlines and budgets](losses.md#deadlines-and-budgets)';
 const closingFees = '[the fees of a close](../operating/closing.md#fees)';
 const streams = '[stream channels](../building/streams.md)';
 const towers = '[watchtowers](../operating/towers.md#alarms)';
+const hooks = '[hooks](../building/hooks.md#if-the-program-fails)';
 const bitcoind = '[bitcoind](../operating/running-a-node.md#bitcoind)';
 
 /** The type makes the compiler ask for an entry for each new code of the core. A feature's alarm without one is listed with its advice. */
@@ -60,6 +61,13 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     meaning: 'The signer has raised an alarm on its own machine, and the node repeats it.',
     see: '[the validating signer](../operating/signer.md)',
   },
+  hook_missing: {
+    topic: 'Apps',
+    meaning:
+      'The node has refused a forward or a channel, since `hooks.required` asks for a hook and none is attached.',
+    see: hooks,
+  },
+  hook_silent: { topic: 'Apps', meaning: 'A hook has left a forward unanswered for ten minutes.', see: hooks },
   cold_waiting: {
     topic: 'Fees and transactions',
     meaning: 'The node has held more than `cold.keep_hot_sat` for three days.',

@@ -68,9 +68,13 @@ const LISTED_WITH: Record<string, string> = {
   bookdays: 'journal',
   bookentries: 'journal',
   books: 'journal',
+  closehook: 'forwards',
+  decidechannel: 'forwards',
+  decideforward: 'forwards',
   journalmessages: 'journal',
   journalstory: 'journal',
   journaltransitions: 'journal',
+  pollhook: 'forwards',
   receivable: 'invoice',
 };
 

@@ -144,6 +144,7 @@ export class Bench {
     this.accepter = new ChannelAccepter({
       zeroFeeRefusal: () => peerText`this bench takes no zero-fee channel`,
       ...opening,
+      channelPolicy: policy,
       zeroConfPeers: [],
       isJit: () => false,
       fundsTogether: () => false,

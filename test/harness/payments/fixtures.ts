@@ -9,6 +9,7 @@ import { signChannelUpdate } from '../../../protocols/gossip/channel-update.ts';
 import { imageOf, type DatabaseImage } from '../../../src/adapters/sqlite/database-image.ts';
 import { TokenStore } from '../../../src/api/tokens/token-store.ts';
 import { Dispatcher } from '../../../src/common/runtime/dispatcher.ts';
+import { Tasks } from '../../../src/common/runtime/tasks.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.ts';
 import { PaymentService } from '../../../src/lightning/payments/payment-service.ts';
@@ -101,6 +102,8 @@ export class FakeNode {
     this.hub = new PaymentService({
       database: this.database,
       tokens: this.tokens,
+      alarms: { raise: () => {}, clear: () => {} },
+      tasks: new Tasks(this.net.clock),
       lockedSince: () => 0n,
       peerShares: DEFAULT_PEER_SHARES,
       signer: {

@@ -95,6 +95,7 @@ export function forwardView(forward: ForwardRecord, channelAt: ChannelReader): F
       ...(outgoingHtlcId !== undefined && { htlcId: outgoingHtlcId }),
       amountMsat: outgoingMsat,
     },
+    ...(forward.isSettledByHook && { settledByHook: true }),
     feeMsat: feeMsat > 0n ? feeMsat : 0n,
     ...(feeMsat < 0n && { lostMsat: -feeMsat }),
     ...(failureCode !== undefined && { failureCode }),

@@ -11,12 +11,15 @@ import { typedMethods } from '../../../sdk/client/client-methods.ts';
 import type { Calls, Client } from '../../../sdk/client/client.ts';
 import { EventQueue, typesQuery } from '../../../sdk/client/event-queue.ts';
 import { withFollow } from '../../../sdk/client/follow-feed.ts';
+import { hooksOf } from '../../../sdk/client/hooks.ts';
 import type { NodeLife } from './node-life.ts';
 
 /** `lifeNow` throws `ConnectionError` while the node is down. */
 export function directClient(url: string, lifeNow: () => NodeLife): Client {
+  const methods = typedMethods(url, async (name, input, signal) => call(url, lifeNow(), name, input, signal));
   return {
-    ...withFollow(typedMethods(url, async (name, input, signal) => call(url, lifeNow(), name, input, signal))),
+    ...withFollow(methods),
+    ...hooksOf(methods),
     events: async (types) => subscribe(url, lifeNow(), types),
     calls: async () => openCalls(url, lifeNow()),
   };

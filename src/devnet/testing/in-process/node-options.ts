@@ -42,7 +42,9 @@ function overlaid<Values extends object>(values: Values, given: object): Values 
     .filter(([, value]) => value !== undefined)
     .map(([key, value]: [string, unknown]) => [
       key,
-      typeof value === 'object' && value !== null ? overlaid(values[key as keyof Values] as object, value) : value,
+      typeof value === 'object' && value !== null && !Array.isArray(value)
+        ? overlaid(values[key as keyof Values] as object, value)
+        : value,
     ]);
   return { ...values, ...(Object.fromEntries(changes) as Partial<Values>) };
 }

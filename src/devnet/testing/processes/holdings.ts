@@ -30,6 +30,9 @@ export async function holdingsOf(node: NodeProcess, bridgedMsat = 0n): Promise<H
 async function gainOf(client: Client): Promise<Msat> {
   const { feeMsat, lostMsat } = await client.forwards({ limit: 1 });
   let gainedMsat = feeMsat - lostMsat;
+  for await (const { forwards } of pages((page) => client.forwards(page))) {
+    for (const { settledByHook, outgoing } of forwards) if (settledByHook) gainedMsat += outgoing.amountMsat;
+  }
   for await (const { invoices } of pages((page) => client.invoices({ status: 'paid', ...page }))) {
     for (const { receivedMsat = 0n } of invoices) gainedMsat += receivedMsat;
   }

@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { asOpenChannel } from '../../../../machines/channel/dual-funding/messages.ts';
 import { formatOf, hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
+import { minimumDepthFor, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
@@ -12,6 +13,7 @@ import { peerText, printable, type PeerText } from '../../../../protocols/wire/p
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
+import type { ChannelHook, ChannelQuestion } from '../../hooks/channel-hook.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
@@ -47,6 +49,8 @@ export interface ChannelAccepterOptions {
    */
   readonly zeroFeeRefusal: (nodeId: NodeId) => PeerText | undefined;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
+  readonly hook?: ChannelHook;
+  readonly channelPolicy: ChannelPolicy;
   readonly blockHeight: () => number;
   /** Returns our feerate estimate in sat/kw. The limits on commitment feerates are based on this estimate. */
   readonly feeEstimate: () => number;
@@ -61,6 +65,10 @@ export interface ChannelAccepterOptions {
  */
 const MAX_UNFUNDED = { perPeer: 4, total: 100 };
 
+const TOO_MANY = peerText`too many pending channels: try again later`;
+
+type Open = MessageOf<'open_channel' | 'open_channel2'>;
+
 const OVER_RISK = peerText`the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel`;
 
 /** Accepts or refuses requests from peers to open a channel. */
@@ -68,17 +76,22 @@ export class ChannelAccepter {
   readonly #options: ChannelAccepterOptions;
   /** Maps the index of each opening channel to a function that cancels its timeout. */
   readonly #timers = new Map<number, () => void>();
+  /** Identifies the connection of each peer whose request has gone to the hooks. */
+  readonly #connections = new Map<NodeId, symbol>();
 
   constructor(options: ChannelAccepterOptions) {
     this.#options = options;
   }
 
-  /** Answers a peer's `open_channel` or `open_channel2`. Must be called within a turn. */
-  accept(nodeId: NodeId, received: MessageOf<'open_channel' | 'open_channel2'>, bytes: Uint8Array, turn: Turn): void {
+  /**
+   * Answers a peer's `open_channel` or `open_channel2`. Must be called within a turn. `agreedDepth` is the
+   * `minimum_depth` with which the hooks have accepted this request.
+   */
+  accept(nodeId: NodeId, received: Open, bytes: Uint8Array, turn: Turn, agreedDepth?: number): void {
     const isDualFunded = received.type === 'open_channel2';
     const message = isDualFunded ? asOpenChannel(received) : received;
     const event = { type: 'message', message: received } as const;
-    const { channels, clock, dispatcher, send, newScript, chainHash, blockHeight } = this.#options;
+    const { channels, clock, dispatcher, hook, channelPolicy, newScript, chainHash, blockHeight } = this.#options;
     const { temporaryChannelId } = message;
     const namesake = channels.find(nodeId, temporaryChannelId);
     if (namesake !== undefined) {
@@ -99,11 +112,15 @@ export class ChannelAccepter {
         typeRefusal(message, isTrusted, () => this.#options.zeroFeeRefusal(nodeId)) ??
         this.#options.refuseChannels?.(1, message.feeratePerKw) ??
         this.#refusal(nodeId, temporaryChannelId, turn));
-    if (refusal !== undefined) {
-      const error = encodeMessage({ type: 'error', channelId: temporaryChannelId, data: printable(refusal) });
-      turn.afterCommit(() => send(nodeId, [error]));
-      return;
-    }
+    if (refusal !== undefined) return this.#refuse(nodeId, received, refusal, turn);
+    const type = {
+      ...acceptedTerms(this.#options.featuresWith(nodeId), message, isTrusted),
+      ...(isJit && { isJit, isZeroConf: true as const }),
+    };
+    const minimumDepth = type.isZeroConf === true ? 0 : minimumDepthFor(message.fundingSatoshis, channelPolicy);
+    // The hooks are asked again if the channel has become zero-conf since they agreed.
+    if (hook?.point.isActive === true && minimumDepth < (agreedDepth ?? Infinity))
+      return this.#ask(hook, { nodeId, message, isDualFunded, minimumDepth }, received, bytes, turn);
     const terms = {
       isOpener: false,
       isDualFunded,
@@ -112,8 +129,7 @@ export class ChannelAccepter {
       chainHash,
       temporaryChannelId,
       fundingSatoshis: message.fundingSatoshis,
-      ...acceptedTerms(this.#options.featuresWith(nodeId), message, isTrusted),
-      ...(isJit && { isJit, isZeroConf: true }),
+      ...type,
       localAlias: this.#options.newAlias(),
       announce: false,
       ...withEstimate(this.#options.feeEstimate()),
@@ -129,6 +145,11 @@ export class ChannelAccepter {
     });
     this.#timers.set(channelIndex, cancelTimer);
     turn.dispatch({ to: 'channel', channelIndex, event, bytes });
+  }
+
+  /** Must be called within the turn in which the peer's channels hear of the disconnection. */
+  peerDisconnected(nodeId: NodeId): void {
+    if (this.#connections.delete(nodeId)) this.#options.hook?.peerDisconnected(nodeId);
   }
 
   /** Cancels the opening timeout once the channel has left `opening`. Must be called for each changed channel. */
@@ -149,6 +170,36 @@ export class ChannelAccepter {
     for (const index of this.#timers.keys()) this.#forget(index);
   }
 
+  /** If the hooks accept, all checks run again, since the node's channels and funds may have changed meanwhile. */
+  #ask(hook: ChannelHook, question: Omit<ChannelQuestion, 'id'>, received: Open, bytes: Uint8Array, turn: Turn): void {
+    const { nodeId, minimumDepth } = question;
+    const connection = this.#connections.get(nodeId) ?? Symbol();
+    this.#connections.set(nodeId, connection);
+    const isConnected = (): boolean => this.#connections.get(nodeId) === connection;
+    const onDecided = (refusal: PeerText | undefined): void =>
+      this.#options.dispatcher.run((later) => {
+        if (!isConnected()) return;
+        if (refusal === undefined) this.accept(nodeId, received, bytes, later, minimumDepth);
+        else this.#refuse(nodeId, received, refusal, later);
+      });
+    turn.afterCommit(() => {
+      if (!isConnected()) return;
+      const { perPeer, total } = this.#options.maxUnfunded ?? MAX_UNFUNDED;
+      const isFull = hook.numWaiting(nodeId) >= perPeer || (hook.numWaiting() >= total && !this.#isKnown(nodeId));
+      if (isFull) onDecided(TOO_MANY);
+      else hook.ask(question, onDecided);
+    });
+  }
+
+  #refuse(nodeId: NodeId, { temporaryChannelId: channelId }: Open, reason: PeerText, turn: Turn): void {
+    const error = encodeMessage({ type: 'error', channelId, data: printable(reason) });
+    turn.afterCommit(() => this.#options.send(nodeId, [error]));
+  }
+
+  #isKnown(nodeId: NodeId): boolean {
+    return this.#options.channels.ofPeer(nodeId).some(({ data }) => data.shortChannelId !== undefined);
+  }
+
   #forget(channelIndex: number): void {
     this.#timers.get(channelIndex)?.();
     this.#timers.delete(channelIndex);
@@ -158,7 +209,7 @@ export class ChannelAccepter {
    * Returns the reason to refuse an `open_channel2`, if any. An `open_channel` always passes this check, since BOLT 2
    * lets us accept it even if `option_dual_fund` is negotiated.
    */
-  #protocolRefusal(nodeId: NodeId, message: MessageOf<'open_channel' | 'open_channel2'>): PeerText | undefined {
+  #protocolRefusal(nodeId: NodeId, message: Open): PeerText | undefined {
     if (message.type === 'open_channel') return undefined;
     if (!this.#options.fundsTogether(nodeId))
       return peerText`expected open_channel, since option_dual_fund is not negotiated`;
@@ -177,9 +228,9 @@ export class ChannelAccepter {
     const theirs = this.#options.channels.ofPeer(nodeId);
     const { perPeer, total } = this.#options.maxUnfunded ?? MAX_UNFUNDED;
     if (!hasRoom(theirs, perPeer, turn)) return peerText`at most ${perPeer} channels may be pending at once`;
-    if (theirs.some(({ data }) => data.shortChannelId !== undefined)) return undefined;
+    if (this.#isKnown(nodeId)) return undefined;
     const all = this.#options.channels.where(isUnfunded);
-    return hasRoom(all, total, turn) ? undefined : peerText`too many pending channels: try again later`;
+    return hasRoom(all, total, turn) ? undefined : TOO_MANY;
   }
 }
 

@@ -10,14 +10,16 @@ import {
   type OutgoingHtlc,
 } from '../../../../machines/forwarding/circuit.ts';
 import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { isInterceptable } from '../../../../machines/forwarding/interception.ts';
 import { GIVE_UP_BLOCKS } from '../../../../machines/forwarding/rules.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { ForwardHook, type ForwardHookOptions } from '../../hooks/forward-hook.ts';
 import type { UnexpectedEvent } from '../records.ts';
 import { forwardRecord, type CircuitStore } from '../storage/circuit-store.ts';
 import type { CurrentTurn } from '../switch/current-turn.ts';
 import type { OwnChannel } from '../switch/directory.ts';
-import { htlcKey } from '../switch/htlc-key.ts';
+import { htlcKey, htlcOfKey } from '../switch/htlc-key.ts';
 import type { HtlcResponder } from '../switch/htlc-responder.ts';
 import type { MaskedFailures } from '../switch/masked-failures.ts';
 import type { NextHop } from '../switch/onion-reader.ts';
@@ -29,7 +31,7 @@ import { newCircuit, restoredCircuit, storedCircuit, type ForwardRequest, type L
 import { outgoingChannel } from './outgoing-channel.ts';
 import { renewRequest } from './withdrawn-forward.ts';
 
-export interface CircuitsOptions extends ForwardQueueOptions {
+export interface CircuitsOptions extends ForwardQueueOptions, Omit<ForwardHookOptions, 'directory' | 'clock'> {
   readonly store: CircuitStore;
   readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
@@ -41,11 +43,12 @@ const REFERENCE = 'forward/';
 /** A forward gives up on a channel that it has found full this often, so that no turn can repeat it for ever. */
 const MAX_OVERTAKEN = 3;
 
+/** A forward in these states goes on after a restart. One that was queued fails. */
+const keepsRequest = ({ actor: { state } }: LiveCircuit): boolean => state === 'held' || state === 'intercepted';
+
 /** Returns the incoming HTLC of the forward that gave this reference to `addHtlc`, or undefined for a payment. */
 export function incomingOfReference(reference: string): HtlcLocation | undefined {
-  if (!reference.startsWith(REFERENCE)) return undefined;
-  const [channelIndex, id = ''] = reference.slice(REFERENCE.length).split('/');
-  return { channelIndex: Number(channelIndex), id: BigInt(id) };
+  return reference.startsWith(REFERENCE) ? htlcOfKey(reference.slice(REFERENCE.length)) : undefined;
 }
 
 /**
@@ -54,6 +57,7 @@ export function incomingOfReference(reference: string): HtlcLocation | undefined
  */
 export class Circuits {
   readonly held: HeldForwards;
+  readonly hook: ForwardHook;
   readonly queue: ForwardQueue;
   readonly #options: CircuitsOptions;
   readonly #byIncoming = new Map<string, LiveCircuit>();
@@ -79,6 +83,15 @@ export class Circuits {
       this.#send.bind(this),
       (...to) => this.#mayForward(...to) === true,
     );
+    this.hook = new ForwardHook(options, {
+      send: this.#send.bind(this),
+      resume: (circuit) => this.#resumeIntercepted(circuit),
+      channelUpdate: ({ actor }) => this.#channelUpdate(actor.data),
+      find: (key) => {
+        const incoming = htlcOfKey(key);
+        return this.#byIncoming.get(key)?.actor ?? (incoming && options.store.get(incoming.channelIndex, incoming.id));
+      },
+    });
     this.#load();
   }
 
@@ -104,7 +117,8 @@ export class Circuits {
   }
 
   /**
-   * Creates a circuit for an incoming HTLC, and asks one of our channels with the next node to offer the outgoing HTLC.
+   * Creates a circuit for an incoming HTLC. Unless a hook has to agree first, asks one of our channels with the next
+   * node to offer the outgoing HTLC.
    */
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
@@ -113,14 +127,14 @@ export class Circuits {
     const circuit = newCircuit(request, outgoing, lane, clock.now());
     this.#byIncoming.set(circuit.key, circuit);
     this.#new.add(circuit);
-    if (outgoing.channel === undefined && this.held.wants(request.next)) this.#send(circuit, { type: 'hold' });
-    else this.#admit(circuit, request.next, outgoing.channel);
+    if (this.hook.point.isActive) this.#intercept(circuit, request);
+    else this.#pass(circuit, request.next, outgoing.channel);
   }
 
   /** Handles an `htlcReceived` notice that is replayed after a restart. Returns false if the HTLC has no circuit. */
   received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
     const circuit = this.#byIncoming.get(htlcKey(htlc));
-    if (circuit?.actor.state === 'held') circuit.request ??= readAgain();
+    if (circuit !== undefined && keepsRequest(circuit)) circuit.request ??= readAgain();
     else if (circuit !== undefined) circuit.readAgain = readAgain;
     return this.#tell(circuit, { type: 'htlcReceived' });
   }
@@ -181,6 +195,7 @@ export class Circuits {
    * prevents a force close of the incoming channel as well.
    */
   blockHeight(height: number): void {
+    this.hook.blockHeight(height);
     const late = [...this.#byIncoming.values()].filter(
       ({ actor: { state, data } }) => state === 'offered' && height >= data.incoming.cltvExpiry - GIVE_UP_BLOCKS,
     );
@@ -242,13 +257,16 @@ export class Circuits {
     this.queue.lanes.clear();
     this.stop();
     this.#load();
-    for (const [key, circuit] of this.#byIncoming) if (this.held.has(key)) circuit.request = before.get(key)?.request;
+    for (const [key, circuit] of this.#byIncoming)
+      if (keepsRequest(circuit)) circuit.request = before.get(key)?.request;
+    this.hook.reloaded();
   }
 
   /** Stops all timers. */
   stop(): void {
     this.queue.stop();
     this.held.clear();
+    this.hook.clear();
   }
 
   #load(): void {
@@ -262,7 +280,38 @@ export class Circuits {
       this.#index(circuit);
       this.queue.moved(circuit, undefined);
       this.held.moved(circuit, undefined);
+      this.hook.moved(circuit, undefined);
     }
+  }
+
+  /** The hook may settle whatever it is shown, so the fee reserve must have room for the incoming HTLC beforehand. */
+  #intercept(circuit: LiveCircuit, { channelIndex, htlc }: ForwardRequest): void {
+    const { directory, currentTurn } = this.#options;
+    if (!this.hook.isAttached) currentTurn.afterCommit(() => this.hook.point.reportMissing());
+    const mayAsk =
+      this.hook.isAttached &&
+      isInterceptable(circuit.actor.data, directory.blockHeight()) &&
+      !directory.isCrowdedOut(channelIndex, htlc, { purpose: 'forward' }, () => this.asked());
+    if (mayAsk) this.#send(circuit, { type: 'intercept' });
+    else this.#refuse(circuit);
+  }
+
+  #resumeIntercepted(circuit: LiveCircuit): void {
+    const { directory, clock } = this.#options;
+    const { request } = circuit;
+    circuit.resumedAtMs = clock.now();
+    this.#send(circuit, { type: 'resume' });
+    if (request === undefined || directory.mustRejectHtlc(request.channelIndex, request.htlc, { purpose: 'forward' }))
+      return this.#refuse(circuit);
+    // The hook may have opened the outgoing channel meanwhile.
+    const { channel } = outgoingChannel(directory, request.next);
+    circuit.lane = this.queue.laneOf(request.channelIndex, channel?.channelIndex, circuit.amountMsat);
+    this.#pass(circuit, request.next, channel);
+  }
+
+  #pass(circuit: LiveCircuit, next: NextHop, named: OwnChannel | undefined): void {
+    if (named === undefined && this.held.wants(next)) this.#send(circuit, { type: 'hold' });
+    else this.#admit(circuit, next, named);
   }
 
   /**
@@ -382,6 +431,7 @@ export class Circuits {
     if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
     this.#index(circuit);
     this.held.moved(circuit, state);
+    this.hook.moved(circuit, state);
     this.queue.moved(circuit, state);
   }
 

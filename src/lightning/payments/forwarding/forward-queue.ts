@@ -3,7 +3,7 @@ import { MAX_WAIT_MS, type Admission } from '../../../../machines/forwarding/pee
 import type { Msat } from '../../../../protocols/units.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
-import { Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
+import { beganAtMs, Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 
 const PLACES: Partial<Record<CircuitState, Place>> = {
@@ -64,8 +64,8 @@ export class ForwardQueue {
       : this.lanes.of(peer, outgoingIndex, amountMsat);
   }
 
-  mayWait({ createdAtMs }: LiveCircuit): boolean {
-    return this.#clock.now() - createdAtMs < MAX_WAIT_MS;
+  mayWait(circuit: LiveCircuit): boolean {
+    return this.#clock.now() - beganAtMs(circuit) < MAX_WAIT_MS;
   }
 
   /**
@@ -106,9 +106,9 @@ export class ForwardQueue {
    * If the change freed an HTLC slot, a waiting circuit gets that slot.
    */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
-    const { lane, key, actor, createdAtMs } = circuit;
+    const { lane, key, actor } = circuit;
     const [from, to] = [before && PLACES[before], PLACES[actor.state]];
-    if (to === 'waiting') this.#timers.at(key, createdAtMs + MAX_WAIT_MS, () => this.#resume(key));
+    if (to === 'waiting') this.#timers.at(key, beganAtMs(circuit) + MAX_WAIT_MS, () => this.#resume(key));
     if (lane === undefined) return;
     const { channelIndex = lane.channelIndex } = actor.data.outgoing;
     if (from === to && channelIndex === lane.channelIndex) return;

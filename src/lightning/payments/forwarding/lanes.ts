@@ -14,8 +14,13 @@ import type { ChannelDirectory } from '../switch/directory.ts';
 /** The fields of a forward that `Lane` needs in order to track an incoming peer's use of an outgoing channel. */
 export interface LaneForward {
   readonly createdAtMs: number;
+  /** When a hook resumed the forward. */
+  readonly resumedAtMs?: number;
   readonly amountMsat: Msat;
 }
+
+/** The time that a hook has taken does not count against the incoming peer. */
+export const beganAtMs = ({ createdAtMs, resumedAtMs }: LaneForward): number => resumedAtMs ?? createdAtMs;
 
 /** The forwards that come from one peer and leave over one channel, in one kind of slot. */
 export class Lane<Forward extends LaneForward> implements PeerUse {
@@ -62,7 +67,7 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
    */
   age(beganByMs: number): this {
     for (const forward of this.#young) {
-      if (forward.createdAtMs > beganByMs) break;
+      if (beganAtMs(forward) > beganByMs) break;
       this.#young.delete(forward);
       this.#held.add(forward);
       this.heldMsat += forward.amountMsat;
@@ -139,7 +144,7 @@ export class Lanes<Forward extends LaneForward> {
     return lane;
   }
 
-  admission(lane: Lane<Forward>, { createdAtMs }: Forward): Admission {
+  admission(lane: Lane<Forward>, forward: Forward): Admission {
     const { peerShares, directory, clock } = this.#options;
     const { channelIndex, kind } = lane;
     const room = {
@@ -147,7 +152,7 @@ export class Lanes<Forward extends LaneForward> {
       othersCount: (this.#passing.get(slotsKey(channelIndex, kind))?.count ?? 0) - lane.count,
       freeMsat: () => directory.freeMsat(channelIndex),
     };
-    return admission(peerShares, this.#aged(lane), room, clock.now() - createdAtMs);
+    return admission(peerShares, this.#aged(lane), room, clock.now() - beganAtMs(forward));
   }
 
   /**

@@ -31,7 +31,7 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
    * The incoming HTLC and its decoded onion, kept so that a delayed forward can proceed later. This field is not
    * persisted, which has two consequences after a restart:
    * - We fail any forward that was queued.
-   * - If a forward is waiting for a just-in-time channel, we decode its onion again.
+   * - If a forward is waiting for a hook or a just-in-time channel, we decode its onion again.
    */
   request: ForwardRequest | undefined;
   /**
@@ -45,6 +45,7 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
   readonly refusedBy: number[];
   /** How often another HTLC took the slot that this forward had asked for. It is not persisted either. */
   numOvertaken: number;
+  resumedAtMs?: number;
   finishedAtMs: number | undefined;
 }
 

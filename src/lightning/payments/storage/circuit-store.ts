@@ -1,5 +1,6 @@
 import { type CircuitData, type CircuitFailure } from '../../../../machines/forwarding/circuit.ts';
 import { forwardingMachine, type CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { isSettledByHook } from '../../../../machines/forwarding/interception.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Steps } from '../../../common/runtime/slices.ts';
@@ -314,6 +315,7 @@ export function forwardRecord({ state, data, createdAtMs, finishedAtMs }: Stored
     outgoingChannelIndex: outgoing.channelIndex,
     outgoingHtlcId: outgoing.id,
     outgoingMsat: outgoing.amountMsat,
+    isSettledByHook: isSettledByHook(data),
     feeMsat: gainedMsat(state, data),
     failureCode: failure && (failure.by === 'us' ? failure.failure.type : 'downstream'),
     limit: failure?.by === 'us' ? failure.limit : undefined,

@@ -1,4 +1,5 @@
 import type { HtlcLocation, OutgoingHtlc } from '../../../../machines/forwarding/circuit.ts';
+import { isSettledByHook } from '../../../../machines/forwarding/interception.ts';
 import { minOf, type Msat } from '../../../../protocols/units.ts';
 import { isPassing } from '../forwarding/forward-queue.ts';
 import type { LiveCircuit } from '../forwarding/live-circuit.ts';
@@ -38,6 +39,9 @@ export function acceptedHtlcs(circuits: Iterable<LiveCircuit>, invoices: Iterabl
     } = actor;
     const valueMsat = minOf(incoming.amountMsat, outgoing.amountMsat);
     if (isPassing(state)) accepted.push({ incoming, valueMsat, acceptedAtMs, outgoing });
+    // A hook may settle at any time, and may have paid for the whole incoming amount.
+    else if (state === 'intercepted' || (state === 'settling' && isSettledByHook(actor.data)))
+      accepted.push({ incoming, valueMsat: incoming.amountMsat, acceptedAtMs });
     else if (state !== 'failing' && !actor.isFinished)
       accepted.push({ incoming, valueMsat, acceptedAtMs, isUndecided: state !== 'settling' });
   }

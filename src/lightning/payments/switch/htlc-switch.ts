@@ -5,6 +5,8 @@ import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { PaymentsEvent, Turn, TurnParticipant } from '../../../common/runtime/turn.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { UnbackedLimit } from '../../fees/unbacked-limit.ts';
+import type { ForwardHook } from '../../hooks/forward-hook.ts';
+import type { HookOptions } from '../../hooks/hook-point.ts';
 import type { Spenders } from '../budgets/budget.ts';
 import { Circuits } from '../forwarding/circuits.ts';
 import type { ForwardQueueOptions } from '../forwarding/forward-queue.ts';
@@ -37,7 +39,8 @@ export interface HtlcSwitchOptions
     Omit<InvoiceMakerOptions, 'signer'>,
     Pick<PaymentSenderOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading' | 'refusePayment'>,
     Pick<InvoiceRegistryOptions, 'onSettled' | 'onMoney' | 'jit'>,
-    Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'> {
+    Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'>,
+    HookOptions {
   readonly stores: PaymentStores;
   readonly labels: Labels;
   readonly purchases: Purchases;
@@ -236,6 +239,10 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   /** Counts the actors in memory. */
   get liveActors(): { readonly payments: number; readonly invoices: number; readonly circuits: number } {
     return { payments: this.payments.size, invoices: this.invoices.live.size, circuits: this.#circuits.live.size };
+  }
+
+  get forwardHook(): ForwardHook {
+    return this.#circuits.hook;
   }
 
   get laneCounts(): LaneCounts {

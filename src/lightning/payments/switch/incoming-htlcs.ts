@@ -129,12 +129,9 @@ export class IncomingHtlcs {
     const { instruction } = onion;
     const use: HtlcUse =
       instruction.type === 'receive' ? invoices.useOf({ htlc, payload: instruction.payload }) : { purpose: 'forward' };
-    if (
-      mayWait &&
-      instruction.type === 'receive' &&
-      directory.isCrowdedOut(channelIndex, htlc, use, () => circuits.asked())
-    )
-      return false;
+    // A forward waits in its queue instead, unless a hook could settle it.
+    const maySettle = instruction.type === 'receive' || (instruction.type === 'forward' && circuits.hook.isAttached);
+    if (mayWait && maySettle && directory.isCrowdedOut(channelIndex, htlc, use, () => circuits.asked())) return false;
     const failure = this.#open(channelIndex, htlc, onion, use);
     if (failure !== undefined) this.#fail(location, onion, failure);
     return true;

@@ -14,13 +14,14 @@ import {
   decodeFinalPayload,
   decodeForwardPayload,
   type FinalPayload,
+  type ForwardPayload,
 } from '../../../../protocols/onion/payload.ts';
 import { peelOnion, type PeeledOnion } from '../../../../protocols/onion/sphinx.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { NodeSigner } from '../../../bitcoin/keys/signer-api.ts';
 
 /** The outgoing HTLC that an onion asks us to offer. */
-export interface NextHop extends HtlcTerms {
+export interface NextHop extends HtlcTerms, Pick<ForwardPayload, 'customRecords'> {
   /** The outgoing short channel id. A blinded path may give the next node's id instead. */
   readonly to: bigint | NodeId;
   readonly onion: Uint8Array;
@@ -79,8 +80,8 @@ export function readOnion(htlc: HtlcDetails, signer: Signer): ReadOnion {
 
 function readUnblinded({ payload, next: onion }: PeeledOnion): Instruction {
   if (onion === undefined) return { type: 'receive', payload: decodeFinalPayload(payload) };
-  const { amtToForwardMsat, outgoingCltvValue, shortChannelId } = decodeForwardPayload(payload);
-  const next = { amountMsat: amtToForwardMsat, cltvExpiry: outgoingCltvValue, to: shortChannelId, onion };
+  const { amtToForwardMsat, outgoingCltvValue, shortChannelId, ...records } = decodeForwardPayload(payload);
+  const next = { amountMsat: amtToForwardMsat, cltvExpiry: outgoingCltvValue, to: shortChannelId, onion, ...records };
   return { type: 'forward', next };
 }
 

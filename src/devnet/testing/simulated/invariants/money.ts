@@ -86,7 +86,9 @@ function shareFaults(
     ...payments
       .listPayments({ ...ALL, status: 'succeeded' })
       .payments.map(({ amountMsat, feeMsat }) => -amountMsat - feeMsat),
-    ...payments.listForwards(ALL).forwards.map(({ feeMsat }) => feeMsat),
+    ...payments
+      .listForwards(ALL)
+      .forwards.map((each) => each.feeMsat + (each.isSettledByHook ? each.outgoingMsat : 0n)),
   ]);
   const actualMsat = sumOf(ends.map((end) => sharesOf(end).localMsat));
   const excessMsat = actualMsat - expectedMsat;

@@ -35,8 +35,11 @@ export function paymentFaults(mesh: Mesh, channels: Channels, outside: OutsideAc
   const idOf = paymentIds(payments);
   const byHash = <Item extends Hashed>(items: readonly Item[]): Map<string, Item[]> => grouped(items, idOf);
   const invoicesByHash = byHash(invoices);
+  const forwards = mesh.nodes.flatMap(({ node }) => node.payments.listForwards({ ...ALL, status: 'settled' }).forwards);
+  // Such a payment has not reached its payee.
+  const settledByHook = byHash(forwards.filter(({ isSettledByHook }) => isSettledByHook));
   const forwardsByHash = byHash([
-    ...mesh.nodes.flatMap(({ node }) => node.payments.listForwards({ ...ALL, status: 'settled' }).forwards),
+    ...forwards,
     ...receipts.flatMap(({ paymentHash, feesMsat }) => feesMsat.map((feeMsat) => ({ paymentHash, feeMsat }))),
   ]);
   // A preimage cannot come back through an HTLC that has no output on chain.
@@ -52,7 +55,7 @@ export function paymentFaults(mesh: Mesh, channels: Channels, outside: OutsideAc
     const invoice = invoicesByHash.get(hash)?.find(({ payee }) => payment.isBlinded || payee.nodeId === payment.payee);
     const name = `${payer.name}'s payment ${hash.slice(0, 8)} to ${invoice?.payee.name ?? payment.payee}`;
     if (payment.status === 'inFlight') faults.push(`${name} has not ended`);
-    const canCompare = !trimmed.has(hash) && (isWhole || invoice !== undefined);
+    const canCompare = !trimmed.has(hash) && !settledByHook.has(hash) && (isWhole || invoice !== undefined);
     const isLate = payment.status === 'failed' && (succeeded.has(hash) || paid.has(hash));
     if (canCompare && !isLate && (payment.status === 'succeeded') !== (invoice?.status === 'paid'))
       faults.push(`${name} ${payment.status}, and its invoice is ${invoice?.status}`);

@@ -1,8 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { defaultPolicy } from '../../../../../machines/channel/policy.ts';
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { encodeFeatures } from '../../../../../protocols/wire/features.ts';
 import { decodeMessage } from '../../../../../protocols/wire/messages.ts';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
+import { Tasks } from '../../../../../src/common/runtime/tasks.ts';
 import { signerOf } from '../../../../../src/devnet/testing/simulated/signers.ts';
 import { settled, VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { newAlias } from '../../../../../src/lightning/channels/opening/aliases.ts';
@@ -10,6 +12,7 @@ import { awaitedSums } from '../../../../../src/lightning/channels/opening/await
 import { ChannelAccepter } from '../../../../../src/lightning/channels/opening/channel-accepter.ts';
 import { ChannelOpener } from '../../../../../src/lightning/channels/opening/channel-opener.ts';
 import { Contributions } from '../../../../../src/lightning/channels/opening/contributions.ts';
+import { ChannelHook } from '../../../../../src/lightning/hooks/channel-hook.ts';
 import { fake, fakeChannel, fakeChannels, fakeTurn, filled, type Fake } from '../../../../harness/fakes.ts';
 
 const peer = hexOf(signerOf('bob').node.nodeId);
@@ -57,6 +60,7 @@ describe("a peer's open_channel", () => {
     const accepter = new ChannelAccepter({
       ...parts,
       send,
+      channelPolicy: defaultPolicy,
       zeroConfPeers: [],
       isJit: () => false,
       fundsTogether: () => true,
@@ -442,5 +446,69 @@ describe("our contribution to a peer's dual funding", () => {
       sums([input(0)], {}, 'failed'),
     ])
       expect(each).toEqual([0n, 0n]);
+  });
+});
+
+describe("a peer's open_channel for which a hook is attached", () => {
+  function setUp(given = {}) {
+    const parts = commonParts();
+    const [send, queued, world] = [vi.fn(), [] as Fake[], { hasRoom: true }];
+    let count = 0;
+    const hooks = new ChannelHook(
+      fake({ tasks: new Tasks(parts.clock), alarms: { clear: () => {} }, randomBytes: () => filled(count++) }),
+    );
+    const accepter = new ChannelAccepter({
+      ...parts,
+      dispatcher: { run: (work: Fake) => queued.push(work) },
+      send,
+      hook: hooks,
+      channelPolicy: defaultPolicy,
+      zeroConfPeers: [],
+      isJit: () => false,
+      risk: { mayUseUnconfirmed: () => world.hasRoom },
+      ...given,
+    });
+    const hook = hooks.point.attach();
+    const open = (nodeId = peer) => {
+      const message = { type: 'open_channel', temporaryChannelId: filled(1), channelFlags: 0, fundingSatoshis: 1n };
+      accepter.accept(nodeId, fake({ ...message, pushMsat: 0n }), filled(0), parts.turn);
+    };
+    /** Runs the turns that are due, and returns what the hook is asked. */
+    const run = () => {
+      for (parts.turn.commit(); queued.length > 0; parts.turn.commit()) queued.shift()(parts.turn);
+      return hook.read(Infinity);
+    };
+    const accept = ({ id }: Fake) => hooks.decide(id, { accept: true });
+    return { accepter, open, run, accept, send, world, created: parts.created };
+  }
+
+  it('is refused if too many requests of its peer, or of all, wait for the hook', () => {
+    const { open, run, send } = setUp({ maxUnfunded: { perPeer: 2, total: 3 } });
+    for (const name of ['bob', 'bob', 'bob', 'carol', 'dave']) open(hexOf(signerOf(name).node.nodeId));
+    expect([run().length, send.mock.calls.length]).toEqual([3, 2]);
+  });
+
+  it.each(['before the question', 'after the answer'])('is dropped if its peer disconnects %s', (when) => {
+    const { accepter, open, run, accept, created, send } = setUp();
+    open();
+    if (when === 'after the answer') expect(run().map(accept)).toEqual([true]);
+    accepter.peerDisconnected(peer);
+    expect([run(), created, send.mock.calls]).toEqual([[], [], []]);
+  });
+
+  it('is asked about again if it has become zero-conf since the hook accepted it', () => {
+    const { open, run, accept, created, world } = setUp({
+      zeroConfPeers: [peer],
+      featuresWith: () => ['option_zeroconf'],
+    });
+    world.hasRoom = false;
+    open();
+    const [first] = run();
+    world.hasRoom = true;
+    accept(first);
+    const [second] = run();
+    expect([first!.minimumDepth, second!.minimumDepth, created]).toEqual([3, 0, []]);
+    accept(second);
+    expect([run(), created]).toMatchObject([[], [{ isZeroConf: true }]]);
   });
 });

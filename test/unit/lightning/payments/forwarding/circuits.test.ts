@@ -1,5 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { DEFAULT_PEER_SHARES } from '../../../../../machines/forwarding/peer-share.ts';
+import { sha256 } from '../../../../../protocols/crypto/hash.ts';
+import { Tasks } from '../../../../../src/common/runtime/tasks.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { Circuits } from '../../../../../src/lightning/payments/forwarding/circuits.ts';
 import { acceptedHtlcs } from '../../../../../src/lightning/payments/switch/accepted-htlcs.ts';
@@ -42,7 +44,8 @@ function setUp(slots = 483) {
   });
   const [done, notices]: [string[], Fake[]] = [[], []];
   const store = fakeRows(({ data }) => htlcKey(data.incoming));
-  store.live = () => store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded');
+  store.live = () =>
+    store.inStates('offering', 'offered', 'waiting', 'held', 'intercepted', 'failing', 'settling', 'stranded');
   store.failedByOutgoingHtlc = (_: number, id: bigint) =>
     store.inStates('failed').find(({ data }: Fake) => data.outgoing.id === id);
   const offers: Fake[] = [];
@@ -51,6 +54,8 @@ function setUp(slots = 483) {
       clock,
       store,
       peerShares: DEFAULT_PEER_SHARES,
+      tasks: new Tasks(clock),
+      alarms: { raise: () => {}, clear: () => {} },
       later: (work) => work(),
       publish: (notice) => notices.push(notice),
       onUnexpected: ({ event }) => done.push(`unexpected ${event}`),
@@ -83,6 +88,9 @@ function setUp(slots = 483) {
             ? mayWait === true && 'wait'
             : !world.barred.includes(index),
         mustRejectHtlc: (_index, _htlc, { purpose }) => purpose === 'forward' && world.mustRejectHtlc,
+        isCrowdedOut: () => world.isCrowdedOut === true,
+        isChainOld: () => world.isChainOld === true,
+        lossOf: () => undefined,
         slotKind: () => 'any',
         slots: (index) => ({ total: slots, free: world.free[index] ?? slots }),
         freeMsat: () => 10n ** 9n,
@@ -547,5 +555,71 @@ describe('a forward to a just-in-time channel', () => {
     expect(circuits.held.parts()).toHaveLength(1);
     circuits.stop();
     expect([circuits.held.size, clock.pending]).toEqual([0, 0]);
+  });
+});
+
+describe('a forward for which a hook is attached', () => {
+  function intercepted(htlc = {}, next = {}, given = {}) {
+    const parts = setUp();
+    const hook = parts.circuits.hook.point.attach();
+    const request = requestOf(0, next);
+    Object.assign(parts.world, given);
+    parts.circuits.forward({ ...request, htlc: { ...request.htlc, paymentHash: sha256(preimage), ...htlc } });
+    return { ...parts, hook };
+  }
+  const refused = ['fail 0 temporary_channel_failure'];
+
+  it.each([
+    ['expires in 21 blocks', { cltvExpiry: 521 }, {}, {}, []],
+    ['expires in 20 blocks', { cltvExpiry: 520 }, {}, {}, refused],
+    ['expires in 2,016 blocks', { cltvExpiry: 2_516 }, {}, {}, []],
+    ['expires in 2,017 blocks', { cltvExpiry: 2_517 }, {}, {}, refused],
+    ['brings what its onion names', {}, { amountMsat: 102_000n }, {}, []],
+    ['brings less than its onion names', {}, { amountMsat: 102_001n }, {}, refused],
+    ['has no room in the fee reserve', {}, {}, { isCrowdedOut: true }, refused],
+  ])('is shown only if it can be settled safely: one that %s', (_, htlc, next, world, done) => {
+    const { hook, commit } = intercepted(htlc, next, world);
+    expect(hook.hasUnread).toBe(false);
+    expect([commit(), hook.hasUnread]).toEqual([done, done.length === 0]);
+  });
+
+  it('counts against the fee reserve with its whole incoming amount, until it is resumed', () => {
+    const { circuits, commit } = intercepted({}, { amountMsat: 1_000n });
+    const stakes = () => acceptedHtlcs(circuits.live.values(), []).map((each) => [each.valueMsat, each.isUndecided]);
+    expect([commit(), stakes()]).toEqual([[], [[102_000n, undefined]]]);
+    circuits.hook.decide('1/0', { action: 'settle', preimage });
+    expect([commit(), stakes()]).toEqual([['fulfill 0'], [[102_000n, undefined]]]);
+  });
+
+  it.each([[{ mustRejectHtlc: true }], [{ barred: [2, 3] }]])('is not resumed past the limits on risk: %o', (limit) => {
+    const { circuits, commit, world } = intercepted();
+    commit();
+    Object.assign(world, limit);
+    circuits.hook.decide('1/0', { action: 'resume' });
+    expect(commit()).toEqual(refused);
+  });
+
+  it('may still wait for its outgoing channel, however long the hook has taken', () => {
+    const { circuits, commit, world, clock, told } = intercepted();
+    commit();
+    clock.advance(60_000);
+    world.paused = [2, 3];
+    circuits.hook.decide('1/0', { action: 'resume' });
+    expect([commit(), told()]).toEqual([[], ['intercepted', 'waiting']]);
+  });
+
+  it('is not settled while the node lacks the latest blocks', () => {
+    const { circuits, commit } = intercepted({}, {}, { isChainOld: true });
+    expect(() => circuits.hook.decide('1/0', { action: 'settle', preimage })).toThrow('lacks the latest blocks');
+    expect(commit()).toEqual([]);
+  });
+
+  it('outlasts a discarded turn, and is then resumed without its hook', () => {
+    const { circuits, commit, hook, clock } = intercepted();
+    commit();
+    hook.detach();
+    circuits.reset();
+    clock.advance(60_000);
+    expect(commit()).toEqual(['offer 0 to 2']);
   });
 });
