@@ -5,6 +5,7 @@ import { channelChangeCalls } from './calls/channels-changes.ts';
 import { channelCalls } from './calls/channels.ts';
 import { forwardingCalls } from './calls/forwarding.ts';
 import { graphCalls } from './calls/graph.ts';
+import { hookCalls } from './calls/hooks.ts';
 import { infoCalls } from './calls/info.ts';
 import { invoiceCalls } from './calls/invoices.ts';
 import { missionControlCalls } from './calls/mission-control.ts';
@@ -36,4 +37,5 @@ export const calls: readonly Served[] = [
   ...sweepCalls,
   ...graphCalls,
   ...forwardingCalls,
+  ...hookCalls,
 ];

@@ -49,6 +49,7 @@ export const infoCalls: readonly Served[] = [
         walletSynced: info.syncedToChain,
         syncedToGraph: info.graphSync === undefined,
         graphCacheStatus: GraphCacheStatus.LOADED,
+        requireHtlcInterceptor: node.payments.forwardHooks.isRequired,
         testnet: network.startsWith('testnet'),
         chains: [{ chain: 'bitcoin', network }],
         features: featuresOf(featureBits(asChosen(nodeFeatures, node.options))),
