@@ -46,6 +46,7 @@ export class Chronicle {
       );
       this.#tell(`${name} is ${nature(isHonest)}, with ${coins}${features.join('')}`);
     }
+    if (sequence.hasHook === true) this.#tell(`${VICTIM} has a dishonest hook`);
     if (smallCoins) this.#tell(`${VICTIM} also has ${smallCoins.count} UTXOs of ${smallCoins.sat} sat`);
     if (isChangeUnconfirmed) this.#tell(`${VICTIM} withdraws a little at the lowest feerate`);
     this.#tell(`the usual feerate is ${perVbyte(climate.usualPerKw)}; block 0 is height ${this.#mesh.chain.height}`);

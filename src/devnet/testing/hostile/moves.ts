@@ -267,7 +267,7 @@ export type Weight = Pick<Action<'pin'>, 'ballast' | 'percent'>;
 /** Nodes do these by themselves, so no move asks for them. */
 const AUTOMATIC = [
   ...(['jitSale', 'orderedSale', 'inboundRule', 'coldMove', 'towerPenalty'] as const),
-  ...(['lightNode', 'requestPaid', 'zeroFeeClose', 'contribution'] as const),
+  ...(['lightNode', 'requestPaid', 'zeroFeeClose', 'contribution', 'hookSettled'] as const),
 ];
 
 /** A move counts where its effect is seen, and not where it is tried, so that one which has stopped working shows as a zero. */

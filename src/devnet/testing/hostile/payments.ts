@@ -42,7 +42,7 @@ export interface Payment {
   readonly hash: Uint8Array;
   readonly height: number;
   /** A payment `onward` goes through the victim to another whole node, so no neighbour sees its second HTLC. */
-  readonly kind: 'forward' | 'receive' | 'send' | 'onward' | 'circle';
+  kind: 'forward' | 'receive' | 'send' | 'onward' | 'circle';
   readonly answer: Answer | undefined;
   /** The victim has asked for this payment with an invoice. */
   readonly isInvoiced: boolean;
@@ -51,6 +51,8 @@ export interface Payment {
   /** An HTLC of an AMP set has the hash of the set's record here: the receipt, or the victim's own payment. */
   amp?: { readonly receiptHash: Uint8Array; readonly isUnpayable: boolean };
   circle?: Circle;
+  /** The victim's hook has tried to settle this forward. It counts as received, unless the victim forwards it. */
+  isSettledByHook?: boolean;
   incoming?: Leg;
   outgoing?: Leg;
 }
@@ -247,6 +249,12 @@ export class Payments {
     return shortChannelId === undefined ? undefined : [{ shortChannelId, ...first }, ...hint[1]];
   }
 
+  maySettleByHook(payment: Payment): void {
+    if (payment.kind !== 'forward' || payment.outgoing !== undefined) return;
+    payment.kind = 'receive';
+    payment.isSettledByHook = true;
+  }
+
   /** Notes a payment that a wallet app has asked the victim for. */
   expectSend(paymentHash: Uint8Array, answer: Answer): Payment {
     return this.#note('send', paymentHash, answer);
@@ -327,6 +335,7 @@ export class Payments {
   outgoing(peer: Neighbour, htlc: Pick<HtlcDetails, 'paymentHash' | 'amountMsat' | 'cltvExpiry'>): Payment | undefined {
     const payment = this.of(htlc);
     if (payment === undefined || payment.outgoing !== undefined) return payment;
+    if (payment.isSettledByHook === true) payment.kind = 'forward';
     payment.outgoing = { peer, amountMsat: htlc.amountMsat, expiry: htlc.cltvExpiry };
     if (payment.kind !== 'receive' && payment.kind !== 'onward') this.#noteEffect(payment.kind);
     return payment;

@@ -57,6 +57,11 @@ export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
     ['crowd'],
     'faults',
   ),
+  'hostile-hooks': scenarioOf(
+    'The same, with a hook that hangs, crashes, answers twice and settles at the last moment',
+    (seed) => ({ ...sequenceOf(seed, FEATURES), hasHook: true }),
+    FEATURES,
+  ),
   'hostile-splices': drawn(
     'The same, with splices that peers stall, withhold and double-spend, amid reorgs and kills',
     [],

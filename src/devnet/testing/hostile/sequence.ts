@@ -83,6 +83,8 @@ export const sequenceSchema = circumstances.extend({
    * nodes also have Taproot as their default. The seed decides, and variations keep that.
    */
   taproot: z.enum(['deposits', 'change']).optional(),
+  /** The victim has dishonest hooks. The seed decides, and variations keep that. */
+  hasHook: z.boolean().optional(),
   moves: z
     .array(z.discriminatedUnion('kind', schemas, 'expected a move of hostile/moves.ts') as unknown as z.ZodType<Move>)
     .max(MAX_MOVES)
@@ -230,6 +232,7 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
     ...drawn,
     ...rules,
     ...taproot,
+    ...(seed % 7 === 0 && { hasHook: true }),
     seed,
     members: membersOf(new Set(features), dice),
     moves: [],

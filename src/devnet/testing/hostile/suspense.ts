@@ -41,7 +41,8 @@ export class Suspense {
     return (
       this.#world.tactics.some(({ isCheating }) => isCheating) ||
       this.#world.payments.all.some((each) => this.#canLose(each)) ||
-      this.#spans.length > 0
+      this.#spans.length > 0 ||
+      (this.#world.hook?.dueHeights.length ?? 0) > 0
     );
   }
 
@@ -73,6 +74,7 @@ export class Suspense {
     });
     const lootHeights = this.#world.tactics.flatMap(({ loot }) => loot.map((each) => each.height - MAX_QUIET_BLOCKS));
     dueHeights.push(...this.#spans.flatMap(({ from, to }) => (to > height ? from : [])));
+    dueHeights.push(...(this.#world.hook?.dueHeights ?? []));
     const most = isMempoolEmpty ? MAX_QUIET_BLOCKS : MAX_WAITING_BLOCKS;
     return Math.max(1, Math.min(most, ...[...dueHeights, ...lootHeights].map((due) => due - height)));
   }

@@ -10,6 +10,7 @@ import type { Opening } from './layouts.ts';
 import { FeeMarket } from './market.ts';
 import { CROWD, noEffects, type Action, type Effect, type Note } from './moves.ts';
 import { Neighbour } from './neighbour.ts';
+import { DishonestHook } from './owners/hook.ts';
 import type { Member, OwnerName } from './owners/members.ts';
 import { Owner } from './owners/owner.ts';
 import { Owners } from './owners/owners.ts';
@@ -42,6 +43,7 @@ export class World {
   readonly chronicle: Chronicle;
   readonly rollback: Rollback;
   readonly faults: Faults;
+  readonly hook: DishonestHook | undefined;
   readonly weather: Weathers = new Weathers();
   readonly signals: Signals = new Signals();
   readonly checks: LiveChecks = new LiveChecks(this);
@@ -75,6 +77,7 @@ export class World {
     const rollsBack = plan.moves.some(({ kind }) => kind === 'rollback');
     this.rollback = new Rollback(this, rollsBack);
     this.faults = new Faults(this);
+    this.hook = plan.hasHook === true ? new DishonestHook(this) : undefined;
   }
 
   readonly note: Note = (effect) => void (this.effects[effect] += 1);
@@ -124,6 +127,7 @@ export class World {
   async runFor(durationMs: number): Promise<void> {
     await this.mesh.runFor(durationMs);
     await this.deeds.recover();
+    this.hook?.act();
     for (const owner of this.honest) {
       this.signals.watch(owner);
       if (owner.member.dualFunding) owner.locks.watch(this.blocks, this.signals);

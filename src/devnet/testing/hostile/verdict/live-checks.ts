@@ -11,7 +11,7 @@ import type { World } from '../world.ts';
 import { SHARE_PERCENT, UNBACKED_SAT } from './bounds.ts';
 
 /** This payment is small, but has an output. It expires after so many blocks, and may wait so many seconds. */
-const SMALL = { sat: 2_000n, blocks: 30, seconds: 35 };
+export const SMALL = { sat: 2_000n, blocks: 30, seconds: 35 };
 /** Each peer may take its share of what the others leave, so a few more than these can leave nothing. */
 const MAX_HOLDING_PEERS = 2;
 

@@ -6,7 +6,7 @@ import { splicesOf } from '../../../../../machines/channel/splice/funding-views.
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../../../protocols/units.ts';
-import { WALLET } from '../../../../features/accounting/entry.ts';
+import { SETTLED_BY_HOOK, WALLET } from '../../../../features/accounting/entry.ts';
 import { inputsOf, keyOf, type Mined } from '../blocks.ts';
 import { accountOf, isZeroFee, netMsat, type Evidence } from './evidence.ts';
 
@@ -29,7 +29,9 @@ export function recordFaults(evidence: Evidence, hasDamagedRecord = false): stri
   const ofLife = entries.filter(({ reference }) => evidence.blocks.find(reference) !== undefined);
   const sumOfEvents = (amountOf: (event: (typeof events)[number]) => Msat | undefined): Msat =>
     sumOf(events.map((each) => amountOf(each) ?? 0n));
-  const lightning = entries.filter(({ blockHeight }) => blockHeight === undefined);
+  const lightning = entries.filter(
+    ({ blockHeight, description }) => blockHeight === undefined && description !== SETTLED_BY_HOOK,
+  );
   const paidOrders = new Set(
     entries.flatMap(({ reference }) =>
       events.some((each) => each.type === 'payment.succeeded' && each.data.paymentHash === reference) ? reference : [],
@@ -87,8 +89,11 @@ export function recordFaults(evidence: Evidence, hasDamagedRecord = false): stri
     ...lightning.flatMap(({ kind, reference }) =>
       (kind === 'receipt' && !paid.has(reference)) || (kind === 'payment' && !told.has(reference)) ? reference : [],
     ),
-    ...evidence.payments.flatMap(({ kind, hash, incoming, amp }) =>
-      kind === 'receive' && incoming?.removal === 'fulfilled' && !paid.has(hexOf(amp?.receiptHash ?? hash))
+    ...evidence.payments.flatMap(({ kind, hash, incoming, amp, isSettledByHook }) =>
+      kind === 'receive' &&
+      !isSettledByHook &&
+      incoming?.removal === 'fulfilled' &&
+      !paid.has(hexOf(amp?.receiptHash ?? hash))
         ? hexOf(hash)
         : [],
     ),
