@@ -9,7 +9,7 @@ const begin = async (bob: object = {}, alice: object = {}) => {
       { name: 'alice', ...alice },
       { name: 'bob', ...bob },
     ],
-    channels: [['alice', 'bob', 100_000n]],
+    channels: [['bob', 'alice', 100_000n]],
   });
   stop = () => made.stop();
   const open = (amountSat = 500_000n) =>
