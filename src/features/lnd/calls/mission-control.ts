@@ -40,9 +40,10 @@ export const missionControlCalls: readonly Served[] = [
       if (dest.length !== 33) throw failure('invalid length destination key');
       if (amtSat <= 0n) throw failure('amount must be greater than 0');
       const finalCltvDelta = defaultFinalDelta(call.node);
-      const route = bestRoute(call.node, { payee: hexOf(dest), amountMsat: toMsat(amtSat), finalCltvDelta });
-      if (route === undefined) throw failure('unable to find a path to destination');
-      return estimateOf(route);
+      const estimate = fromGraph(call.node, { payee: hexOf(dest), amountMsat: toMsat(amtSat), finalCltvDelta });
+      if (estimate.failureReason === undefined) return estimate;
+      const hasBalance = estimate.failureReason === Reason.FAILURE_REASON_NO_ROUTE;
+      throw failure(hasBalance ? 'unable to find a path to destination' : 'insufficient local balance');
     },
   }),
 ];
@@ -53,13 +54,13 @@ const estimateOf = ({ totalFeeMsat, cltvExpiry }: Route): Estimate => ({
   timeLockDelay: BigInt(cltvExpiry),
 });
 
-function bestRoute(
-  { payments, router }: Node,
-  { payee: nodeId, routeHints = [], ...terms }: Question,
-): Route | undefined {
+function fromGraph({ payments, router }: Node, { payee: nodeId, routeHints = [], ...terms }: Question): Estimate {
   const limits = { maxFeeMsat: MAX_MSAT, maxCltvExpiryDelta: MAX_HTLC_CLTV };
-  const result = router.findRoute({ ...payments.routeRequestFor({ nodeId, ...terms, ...limits }), routeHints });
-  return result.found ? result.route : undefined;
+  const request = { ...payments.routeRequestFor({ nodeId, ...terms, ...limits }), routeHints };
+  const result = router.findRoute(request);
+  if (result.found) return estimateOf(result.route);
+  const { lacksBalance } = router.diagnose(request, 1, result);
+  return { failureReason: lacksBalance ? Reason.FAILURE_REASON_INSUFFICIENT_BALANCE : Reason.FAILURE_REASON_NO_ROUTE };
 }
 
 async function ofInvoice(text: string, timeoutSeconds: number, { node, caller, ask }: Call): Promise<Estimate> {
@@ -71,8 +72,7 @@ async function ofInvoice(text: string, timeoutSeconds: number, { node, caller, a
   // probe may make the LSP open a channel to it.
   if (!isAllowed(caller, ['pay']) || isExpired || edgesAt(node, payee).length === 0) {
     const hints = payerHintsOf(hintTextsOf(lndHintsOf(routeHints)));
-    const route = bestRoute(node, { payee, amountMsat, finalCltvDelta: minFinalCltvExpiryDelta, ...hints });
-    return route === undefined ? { failureReason: Reason.FAILURE_REASON_NO_ROUTE } : estimateOf(route);
+    return fromGraph(node, { payee, amountMsat, finalCltvDelta: minFinalCltvExpiryDelta, ...hints });
   }
   const { paymentHash } = await ask('probe', {
     target: text,

@@ -99,6 +99,7 @@ export const walletKitCalls: readonly Served[] = [
     async run({ txid }, { node }) {
       if (txid === '') throw failure('must provide a transaction hash');
       if (txid.length > 64) throw failure('max hash string length is 64 bytes');
+      if (!/^[0-9a-f]+$/i.test(txid)) throw failure('encoding/hex: invalid byte in txid');
       const [transaction] = await transactionsOf(node, historyOf(node, [txid.toLowerCase()]));
       if (transaction === undefined) throw failure(`can not find transaction: txid ${txid}`);
       return transaction;

@@ -72,6 +72,8 @@ test('an invoice that cannot be paid gives a reason, and a destination an error'
   const { failureReason } = await alice.call(estimateRouteFee, await invoiceOf('carol', 10n ** 11n));
   expect(failureReason).toBe(Reason.FAILURE_REASON_INSUFFICIENT_BALANCE);
   const tooMuch = { dest: bytesOf(mesh.carol.nodeId), amtSat: 10n ** 8n };
-  await expect(alice.call(estimateRouteFee, tooMuch)).rejects.toThrow('unable to find a path to destination');
+  await expect(alice.call(estimateRouteFee, tooMuch)).rejects.toThrow('insufficient local balance');
+  const hidden = { dest: bytesOf(mesh.erin.nodeId), amtSat: 1n };
+  await expect(alice.call(estimateRouteFee, hidden)).rejects.toThrow('unable to find a path to destination');
   await expect(alice.call(estimateRouteFee)).rejects.toThrow('specify either a destination or an invoice');
 });
