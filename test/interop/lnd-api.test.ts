@@ -9,14 +9,12 @@ import { calls } from '../../src/features/lnd/calls.ts';
 import { bitcoind } from '../harness/chain/bitcoind.ts';
 import { lnd } from '../harness/foreign/programs.ts';
 import { startLndPair, startRunnelPair, type Pair } from '../harness/lnd-api/pairs.ts';
+import { codeIn, sectionOf } from '../harness/lnd-api/reference.ts';
 import { runScript } from '../harness/lnd-api/script.ts';
 import { differences, type Difference, type Steps } from '../harness/lnd-api/transcript.ts';
+import { recordedVerdicts, recordOf, VERDICTS_PATH, verdictsOf } from '../harness/lnd-api/verdicts.ts';
 
 const RECORD = join(import.meta.dirname, '../harness/lnd-api/recorded.json');
-const page = readFileSync(join(import.meta.dirname, '../../docs/reference/lnd-api.md'), 'utf8');
-
-const sectionOf = (title: string): string => page.split(/^#+ /m).find((section) => section.startsWith(`${title}\n`))!;
-const codeIn = (text: string): string[] => [...text.matchAll(/`(.+?)`/g)].map(([, code]) => code!);
 
 /** A row names calls or single steps, or none for all calls, and fields at any depth. */
 const allowed = [...sectionOf('Differences from lnd').matchAll(/^\| (.*?) \| (`.*?`) \|/gm)].flatMap(
@@ -30,6 +28,11 @@ const unexplained = (found: readonly Difference[]): Difference[] =>
 
 const recorded = (): Steps => JSON.parse(readFileSync(RECORD, 'utf8'));
 
+function recordIfAsked(path: string, record: object): void {
+  const lines = Object.entries(record).map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
+  if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(path, `{\n${lines.join(',\n')}\n}\n`);
+}
+
 async function answersOf(pair: Pair): Promise<Steps> {
   try {
     return await runScript(pair);
@@ -40,10 +43,19 @@ async function answersOf(pair: Pair): Promise<Steps> {
 
 it.skipIf(lnd.path === undefined || bitcoind === undefined)('lnd answers as recorded', async () => {
   const steps = await answersOf(await startLndPair(lnd.path!));
-  const lines = Object.entries(steps).map(([step, answer]) => `${JSON.stringify(step)}: ${JSON.stringify(answer)}`);
-  if (process.env.RUNNEL_WRITE_DOCS === '1') writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);
+  recordIfAsked(RECORD, steps);
   expect(unexplained(differences(recorded(), steps))).toEqual([]);
 });
+
+it.skipIf(lnd.path === undefined || bitcoind === undefined)(
+  'lnd judges the generated requests as recorded',
+  { timeout: 900_000 },
+  async () => {
+    const record = recordOf(await verdictsOf(await startLndPair(lnd.path!)));
+    recordIfAsked(VERDICTS_PATH, record);
+    expect(record).toEqual(recordedVerdicts());
+  },
+);
 
 it('Runnel answers as lnd does, except as the reference says', async () => {
   const found = differences(recorded(), await answersOf(await startRunnelPair()));

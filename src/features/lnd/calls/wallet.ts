@@ -33,8 +33,10 @@ import {
 type RpcTransaction = Init<typeof pb.TransactionSchema>;
 
 /** Runnel's wallet is what lnd calls the default account. */
+const isOwnAccount = (account: string): boolean => account === '' || account === 'default';
+
 export function checkAccount(account: string): void {
-  if (account !== '' && account !== 'default') throw failure(`account name '${account}' not found`);
+  if (!isOwnAccount(account)) throw failure(`account name '${account}' not found`);
 }
 
 /** A new address is also an unused one. */
@@ -124,9 +126,9 @@ function outputsOf(node: Node, amounts: Readonly<Record<string, Sat>>): (Payment
 }
 
 function utxosOf(node: Node, account: string, minConfs: number, maxConfs: number): Init<typeof pb.UtxoSchema>[] {
-  checkAccount(account);
   if (minConfs < 0) throw failure('min confirmations must be >= 0');
   if (minConfs > maxConfs) throw failure('max confirmations must be >= min confirmations');
+  if (!isOwnAccount(account)) return [];
   return [...node.wallet.listUnspent('available'), ...node.wallet.listDeposits()]
     .filter(({ confirmations }) => confirmations >= minConfs && confirmations <= maxConfs)
     .map(({ txid, outputIndex, amountSat, address, confirmations }) => ({
@@ -150,9 +152,9 @@ function textOf(msg: Uint8Array, purpose: 'sign' | 'verify'): string {
 
 export const walletCalls: readonly Served[] = [
   unary(pb.Lightning.method.getTransactions, 'GET /v1/transactions', 'onchain:read', {
+    // lnd lists the transactions of all accounts, whichever one is named.
     fields: ['startHeight', 'endHeight', 'account', 'indexOffset', 'maxTransactions'],
-    async run({ startHeight, endHeight, account, indexOffset, maxTransactions }, { node }) {
-      checkAccount(account);
+    async run({ startHeight, endHeight, indexOffset, maxTransactions }, { node }) {
       // A negative height stands for the unconfirmed transactions. lnd also takes the two heights in reverse order.
       const [start, end] = [startHeight < 0 ? Infinity : startHeight, endHeight <= 0 ? Infinity : endHeight];
       const inRange = historyOf(node).filter(
@@ -188,6 +190,8 @@ export const walletCalls: readonly Served[] = [
   unary(pb.Lightning.method.walletBalance, 'GET /v1/balance/blockchain', 'onchain:read', {
     fields: ['account', 'minConfs'],
     async run({ account, minConfs }, { node }) {
+      // lnd always has this account, for imported keys.
+      if (account === 'imported') return {};
       checkAccount(account);
       const { confirmedSat, unconfirmedSat, reservedSat, frozenSat = 0n, reservedForFeesSat } = onchainBalance(node);
       const totalBalance = confirmedSat + unconfirmedSat - frozenSat;

@@ -152,6 +152,12 @@ describe('routes', () => {
       { ignoredNodes: [keyOf('bob'), keyOf('carol')] },
       { ignoredPairs: [{ from: keyOf('alice'), to: keyOf('bob') }] },
       { ignoredPairs: [{ from: keyOf('bob'), to: keyOf('carol') }] },
+      {
+        ignoredEdges: [
+          { channelId: 7n },
+          { channelId: ids.bobCarol, directionReverse: mesh.bob.nodeId > mesh.carol.nodeId },
+        ],
+      },
     ])
       expect(namesOf(await find(query))).toEqual(['dave', 'carol']);
     expect(namesOf(await find({ ignoredPairs: [{ from: keyOf('carol'), to: keyOf('bob') }] }))).toEqual([
@@ -215,7 +221,7 @@ describe('routes', () => {
     };
     await expect(send({}, { amtToForwardMsat: 9_000_000n })).rejects.toThrow('route.hops.amt_to_forward_msat');
     await expect(send({}, { expiry: height + 50 })).rejects.toThrow('route.hops.expiry');
-    await expect(send({}, { metadata: Uint8Array.of(1) })).rejects.toThrow('route.hops.metadata');
+    await expect(send({}, { encryptedData: Uint8Array.of(1) })).rejects.toThrow('route.hops.encrypted_data');
     await expect(send({ customRecords: { 70000: Uint8Array.of(1) } }, {})).rejects.toThrow('route.hops.custom_records');
     await expect(send({}, { chanId: ids.bobCarol })).rejects.toThrow('channel edge does not match expected node');
     expect(await send({}, {})).toMatchObject({ status: 1, route: { totalFeesMsat: 5_000n } });
