@@ -8,11 +8,12 @@ import { Invoices } from 'lightning/generated/invoices_pb.js';
 import { Lightning, MacaroonIdSchema } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { State, WalletState } from 'lightning/generated/stateservice_pb.js';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { calls } from '../../../../src/features/lnd/calls.ts';
 import { MAX_CALLS, MAX_REQUEST_BYTES } from '../../../../src/features/lnd/limits.ts';
+import { LndService } from '../../../../src/features/lnd/serving/service.ts';
 import { frame, LndClient, read } from '../../../harness/lnd-api/client.ts';
 
 const { importMacaroon } = createRequire(import.meta.url)('macaroon');
@@ -169,6 +170,16 @@ describe('macaroons', () => {
     });
     expect([...new Set(nonces)]).toEqual(all.map(() => expect.stringMatching(/^\w{32}$/)));
     for (const hex of all) await alice.with(hex).call(getInfo);
+  });
+
+  test('one without a nonce is valid too', async () => {
+    const serve = vi.spyOn(LndService.prototype, 'serve');
+    await alice.call(getInfo);
+    const { macaroons } = serve.mock.contexts[0] as LndService;
+    serve.mockRestore();
+    const macaroon = Buffer.from(macaroons.withoutNonce(macaroons.standingToken('readonly')));
+    expect(fromBinary(MacaroonIdSchema, importMacaroon(macaroon).identifier.subarray(1)).nonce).toHaveLength(0);
+    expect((await alice.with(macaroon.toString('hex')).call(getInfo)).identityPubkey).toBe(mesh.alice.nodeId);
   });
 
   test("a restricted token that has taken one of lnd's names gains nothing by it", async () => {
