@@ -138,6 +138,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
       isLast = settled.isAmp;
     }
     const { lastIndexOffset } = await lnd.call(listInvoices, newest);
+    expect(lastIndexOffset).toBeGreaterThan(5_000n);
     expect((await lnd.call(addInvoice)).addIndex).toBe(lastIndexOffset + 1n);
     lnd.close();
     await after.unfreezeutxo({ utxos: [outpoint] });

@@ -141,6 +141,8 @@ export class Site {
       writeFileSync(join(dataDir, 'runneld.toml'), `[postgres]\nurl = "${this.urlOf({ proxy })}"\n`);
     }
     const lndFlags = WITH_LND_API.includes(name) ? await lndFlagsFor(dataDir) : [];
+    // The heir must go on from there without the setting.
+    if (name === 'two') lndFlags.push('--lnd-indexes-after', '5000');
     const daemon = this.daemons.start(name, this.chain, '--postgres-name', name, ...lndFlags);
     const machine = Object.assign(this.machines.get(name) ?? { name, dataDir, proxy }, { daemon });
     this.machines.set(name, machine);
