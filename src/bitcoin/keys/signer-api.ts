@@ -81,6 +81,8 @@ export interface NodeSigner {
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
   /** Returns the root key of the macaroons of the token whose secret has this hash. */
   macaroonKey(secretHash: Uint8Array): Uint8Array;
+  /** Like `ecdh`, but with a key that follows from `name` and has no other use. Never change how it is derived. */
+  ecdhOfApp(name: string, publicKey: Uint8Array): Uint8Array;
 }
 
 /** Encrypts channel backups with XChaCha20-Poly1305, using a dedicated key derived from the seed. */

@@ -63,6 +63,8 @@ function nodeSigner({ nodeKey, onionServiceKey }: HotKeys): NodeSigner {
     onionServiceKey,
     walletConnectKey: (clientKey) => hmacSha256(hmacSha256(fromString('runnel wallet connect'), nodeKey), clientKey),
     macaroonKey: (secretHash) => hmacSha256(hmacSha256(fromString('runnel macaroon'), nodeKey), secretHash),
+    ecdhOfApp: (name, publicKey) =>
+      secp256k1.ecdh(publicKey, hmacSha256(hmacSha256(fromString('runnel app key'), nodeKey), fromString(name))),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
- * ECDH with the node key, from which lnd's companion programs derive the key of their own macaroons. Whoever may call
- * it can open the node's onions and pass as the node in a handshake, so it needs full access. The key moves no funds.
+ * Performs ECDH, from which lnd's companion programs derive the key of their own macaroons. With the node key, a caller
+ * can open the node's onions and pass as the node in a handshake, so the call needs full access. Any other locator
+ * names a key that has no other use, and never one of a channel or of the wallet.
  */
 import { Signer } from 'lightning/generated/signer_pb.js';
 import { equals } from 'uint8arrays';
@@ -23,13 +24,11 @@ export const sharedKeyCalls: readonly Served[] = [
       if (keyDesc && !keyDesc.keyLoc)
         throw failure('when setting key_desc the field key_desc.key_loc must also be set');
       const { keyFamily, keyIndex } = keyDesc?.keyLoc ?? keyLoc ?? NODE_KEY;
-      const isOtherKey = keyDesc?.rawKeyBytes.length && !equals(keyDesc.rawKeyBytes, signer.nodeId);
-      if (keyFamily !== NODE_KEY.keyFamily || keyIndex !== NODE_KEY.keyIndex || isOtherKey)
-        throw unsupported(
-          keyDesc ? 'key_desc' : 'key_loc',
-          'name the node key, which has the family 6 and the index 0',
-        );
-      return { sharedKey: signer.ecdh(ephemeralPubkey) };
+      const isNodeKey = keyFamily === NODE_KEY.keyFamily && keyIndex === NODE_KEY.keyIndex;
+      if (keyDesc?.rawKeyBytes.length && !(isNodeKey && equals(keyDesc.rawKeyBytes, signer.nodeId)))
+        throw unsupported('key_desc.raw_key_bytes', 'name any key but the node key by its family and index');
+      if (isNodeKey) return { sharedKey: signer.ecdh(ephemeralPubkey) };
+      return { sharedKey: signer.ecdhOfApp(`lnd/${keyFamily}/${keyIndex}`, ephemeralPubkey) };
     },
   }),
 ];

@@ -49,16 +49,28 @@ test('an account counts its addresses, and shows its key only to full access', a
   await expect(alice.call(listAccounts, { name: 'other' })).rejects.toThrow("account name 'other' not found");
 });
 
-test('DeriveSharedKey uses only the node key, and needs full access', async () => {
+test('DeriveSharedKey uses the node key by default, and needs full access', async () => {
   const { deriveSharedKey } = Signer.method;
   const secret = new Uint8Array(32).fill(7);
   const request = { ephemeralPubkey: secp256k1.publicKey(secret) };
   const sharedKey = Uint8Array.from(secp256k1.ecdh(bytesOf(mesh.alice.nodeId), secret));
   for (const key of [{}, { keyLoc: { keyFamily: 6 } }, { keyDesc: { keyLoc: { keyFamily: 6 } } }])
     expect((await alice.call(deriveSharedKey, { ...request, ...key })).sharedKey).toEqual(sharedKey);
-  for (const key of [{ keyLoc: {} }, { keyDesc: { keyLoc: { keyFamily: 6 }, rawKeyBytes: request.ephemeralPubkey } }])
-    await expect(alice.call(deriveSharedKey, { ...request, ...key })).rejects.toMatchObject({ code: 3 });
+  const keyDesc = { keyLoc: { keyFamily: 6 }, rawKeyBytes: request.ephemeralPubkey };
+  await expect(alice.call(deriveSharedKey, { keyDesc, ...request })).rejects.toMatchObject({ code: 3 });
   await expect(app.call(deriveSharedKey, request)).rejects.toThrow('permission denied');
+});
+
+test('DeriveSharedKey gives each other locator a key of its own, which outlasts a restart', async () => {
+  const ephemeralPubkey = secp256k1.publicKey(new Uint8Array(32).fill(7));
+  const keyAt = async (keyFamily: number, keyIndex: number) =>
+    String(
+      (await alice.call(Signer.method.deriveSharedKey, { ephemeralPubkey, keyLoc: { keyFamily, keyIndex } })).sharedKey,
+    );
+  const keys = [await keyAt(21, 0), await keyAt(21, 1), await keyAt(6, 1), await keyAt(6, 0)];
+  expect(new Set(keys).size).toBe(4);
+  await mesh.restart('alice');
+  await expect.poll(() => keyAt(21, 0)).toBe(keys[0]);
 });
 
 test('ListTowers gives the error that programs expect of a node without watchtowers', async () => {
