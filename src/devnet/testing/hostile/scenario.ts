@@ -59,7 +59,7 @@ export const hostileScenarios: Readonly<Record<string, ScenarioInput>> = {
   ),
   'hostile-hooks': scenarioOf(
     'The same, with a hook that hangs, crashes, answers twice and settles at the last moment',
-    (seed) => ({ ...sequenceOf(seed, FEATURES), hasHook: true }),
+    (seed) => sequenceOf(seed, FEATURES, [], true),
     FEATURES,
   ),
   'hostile-splices': drawn(

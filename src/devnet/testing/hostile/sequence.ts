@@ -216,7 +216,12 @@ const anyStake = ({ moves }: Sequence, random: Seeded): number =>
  * Draws a sequence that has the `fixed` features, and some of the others. A few features lead deeper than many, so most
  * sequences have up to two. One in a hundred has nearly all, so that they meet.
  */
-export function sequenceOf(seed: number, others: readonly Feature[], fixed: readonly Feature[] = []): Sequence {
+export function sequenceOf(
+  seed: number,
+  others: readonly Feature[],
+  fixed: readonly Feature[] = [],
+  hasHook: boolean = seed % 7 === 0,
+): Sequence {
   const random = new Seeded(`sequence ${seed}`);
   const hasMost = random.chance(1);
   const features = [...fixed, ...others.filter((each) => random.chance(hasMost ? 85 : (USUAL_PERCENT[each] ?? 4)))];
@@ -232,7 +237,7 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
     ...drawn,
     ...rules,
     ...taproot,
-    ...(seed % 7 === 0 && { hasHook: true }),
+    ...(hasHook && { hasHook }),
     seed,
     members: membersOf(new Set(features), dice),
     moves: [],
@@ -240,6 +245,7 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
   const add = adderOf(features, random);
   for (const opening of features.flatMap((feature) => OPENED_BY[feature] ?? []))
     sequence = add(sequence, -1, ({ kind }) => kind === opening);
+  if (hasHook) sequence = add(sequence, sequence.moves.length - 1, ({ kind }) => kind === 'forward');
   // Money is put at stake a few times. Mostly something waits for that, some other moves follow, and often a force close.
   for (let count = random.pick([1, 1, 1, 2]) + (features.length >> 1); count > 0; count--) {
     const before = sequence.moves;

@@ -41,6 +41,7 @@ function setUp(given: Fake = {}) {
       circuits: {
         received: knows('circuits'),
         forward: () => note('forward'),
+        hook: { isAttached: world.hasHook === true },
         held: { wants: () => world.isReserved },
       },
       invoices: {
@@ -95,6 +96,7 @@ describe('a received HTLC', () => {
     [{ isPayable: false }, [unknown], [unknown]],
     [{ isKept: true }, [unknown], ['temporary_channel_failure']],
     [{ isCrowdedOut: true }, [], ['forward']],
+    [{ isCrowdedOut: true, hasHook: true }, [], []],
     [{ purpose: 'spontaneous' }, ['invoice'], ['forward']],
     [{ refusesSpontaneous: true }, ['invoice'], ['forward']],
     [{ refusesSpontaneous: true, purpose: 'spontaneous' }, [unknown], ['forward']],
