@@ -1,5 +1,5 @@
-import { equals } from 'uint8arrays';
 /** Finds the invoice that an incoming HTLC pays, or creates the record of a keysend payment or of an AMP set. */
+import { equals } from 'uint8arrays';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import { MAX_WAITING_AMP_HTLCS } from '../../../../machines/invoice/amp.ts';
 import type { InvoicePart } from '../../../../machines/invoice/invoice.ts';
