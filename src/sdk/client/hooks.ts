@@ -1,7 +1,7 @@
 /** Runs a program's function for each forward or inbound channel, and carries its answer to the node. */
 import { unfakedClock } from '../../adapters/process/timers.ts';
 import type { ChannelRequest, InterceptedForward } from '../../api/contract/hooks.ts';
-import { ApiError } from '../../api/errors.ts';
+import { ApiError, ConnectionError } from '../../api/errors.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { Output } from '../../features/all/contract.ts';
 import type { HookKind } from '../../lightning/hooks/hook-point.ts';
@@ -85,6 +85,10 @@ export function hooksOf(methods: Methods, comesBack = true): Hooks {
 
 const warn = (error: unknown): void => process.emitWarning(error instanceof Error ? error : String(error));
 
+/** A turn may be discarded because of any other work in it. */
+const isTemporary = (error: unknown): boolean =>
+  isPassingError(error) || (error instanceof ApiError && error.code === 'turn_discarded');
+
 const wrongDecision = (expected: string): TypeError => new TypeError(`expected the hook to return ${expected}`);
 
 async function run<Request extends { readonly id: string }, Decision>(
@@ -100,12 +104,16 @@ async function run<Request extends { readonly id: string }, Decision>(
   /** A poll that was under way while these were answered may still list them. */
   const answered: string[] = [];
 
+  /** A node that is still there may take an answer later, such as after it has read the latest blocks. */
+  const mayRepeat = (error: unknown): boolean =>
+    isTemporary(error) && (comesBack || !(error instanceof ConnectionError)) && !signal.aborted;
+
   async function deliver(request: Request, decision: Decision): Promise<void> {
     for (;;) {
       try {
         return void (await send(request, decision));
       } catch (error) {
-        if (!comesBack || !isPassingError(error) || signal.aborted) throw error;
+        if (!mayRepeat(error)) throw error;
         await sleep(unfakedClock, RETRY_MS, signal);
       }
     }
@@ -120,7 +128,7 @@ async function run<Request extends { readonly id: string }, Decision>(
       await deliver(request, decision);
     } catch (error) {
       // The node may have missed a valid preimage, which must not be followed by a refusal.
-      if (!hasDecided || !isPassingError(error)) await deliver(request, refusal).catch(() => {});
+      if (!hasDecided || !isTemporary(error)) await deliver(request, refusal).catch(() => {});
       onError(error);
     } finally {
       answered.push(request.id);
