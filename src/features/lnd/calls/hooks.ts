@@ -178,8 +178,11 @@ function acceptRequestOf(
 
 type AcceptResponse = Omit<pb.ChannelAcceptResponse, `$${string}`>;
 
+/** Leaves out the peer's message, which may have 64 kB, since thousands of these are remembered. */
+type Asked = Pick<ChannelQuestion, 'id' | 'nodeId' | 'minimumDepth'> & { readonly wantsZeroConf: boolean };
+
 /** Returns why the node cannot accept a channel on the terms of this response. */
-function obstacleOf({ message, minimumDepth }: ChannelQuestion, response: AcceptResponse): string | undefined {
+function obstacleOf({ wantsZeroConf, minimumDepth }: Asked, response: AcceptResponse): string | undefined {
   const terms = {
     upfront_shutdown: response.upfrontShutdown,
     csv_delay: response.csvDelay,
@@ -192,11 +195,11 @@ function obstacleOf({ message, minimumDepth }: ChannelQuestion, response: Accept
   const [field] = Object.entries(terms).find(([, value]) => value) ?? [];
   if (field !== undefined) return unsupported(field, "the node's settings give a channel's terms").message;
   if (response.error !== '') return 'the response accepts it, but also has an error';
-  return hasVariation(message, 'option_zeroconf') && !response.zeroConf ? 'the response lacks zero_conf' : undefined;
+  return wantsZeroConf && !response.zeroConf ? 'the response lacks zero_conf' : undefined;
 }
 
 /** As in lnd, a faulty response rejects its channel, and the stream stays open. */
-function channelAnswerOf(node: Node, question: ChannelQuestion, response: AcceptResponse): ChannelAnswer {
+function channelAnswerOf(node: Node, question: Asked, response: AcceptResponse): ChannelAnswer {
   if (!response.accept)
     return { accept: false, reason: response.error.length > MAX_REASON_LENGTH ? undefined : response.error };
   const obstacle = obstacleOf(question, response);
@@ -258,16 +261,18 @@ export const hookCalls: readonly Served[] = [
     ],
     async *run(responses, call) {
       const { node } = call;
-      const asked = new BoundedMap<string, ChannelQuestion>(MAX_PENDING_IDS);
+      const asked = new BoundedMap<string, Asked>(MAX_PENDING_IDS);
       const decide = (response: AcceptResponse): void => {
         const question = asked.get(hexOf(response.pendingChanId));
         if (question !== undefined) node.channelHook.decide(question.id, channelAnswerOf(node, question, response));
       };
       for await (const question of questionsOf(node.channelHook.point, call, responses, decide)) {
         // Peers choose these ids. With a repeated one, a peer could get the answer that was meant for another request.
-        const { temporaryChannelId } = question.message;
+        const { id, nodeId, minimumDepth, message } = question;
+        const { temporaryChannelId } = message;
         const pendingChanId = asked.get(hexOf(temporaryChannelId)) ? node.options.randomBytes(32) : temporaryChannelId;
-        asked.set(hexOf(pendingChanId), question);
+        const wantsZeroConf = hasVariation(message, 'option_zeroconf');
+        asked.set(hexOf(pendingChanId), { id, nodeId, minimumDepth, wantsZeroConf });
         yield acceptRequestOf(pendingChanId, question);
       }
     },
