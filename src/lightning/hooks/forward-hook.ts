@@ -20,6 +20,7 @@ import { HookPoint, type HookOptions } from './hook-point.ts';
  * for a preimage can thus restart and still settle.
  */
 export const RETURN_MS = 60_000;
+const CHAIN_POLL_MS = 1_000;
 
 export interface ForwardQuestion extends Pick<ForwardRequest, 'channelIndex' | 'htlc' | 'next'> {
   /** Stays the same across restarts. */
@@ -73,7 +74,7 @@ export class ForwardHook {
     this.#timers = new Tasks(options.clock, options.later);
     this.point = new HookPoint('forwards', options, () => {
       this.#aloneSinceMs = undefined;
-      for (const circuit of this.#circuits.values()) this.#ask(circuit);
+      this.askAgain();
     });
   }
 
@@ -116,8 +117,8 @@ export class ForwardHook {
     }
   }
 
-  /** Sets the timer again once the circuits of a discarded turn are reloaded. */
-  reloaded(): void {
+  /** Must be called once the circuits of a discarded turn are reloaded, which sets the timers again. */
+  askAgain(): void {
     for (const circuit of this.#circuits.values()) this.#ask(circuit);
   }
 
@@ -128,10 +129,18 @@ export class ForwardHook {
 
   #ask({ key: id, request, actor }: LiveCircuit): void {
     if (actor.state !== 'intercepted') return;
+    const { directory } = this.#options;
+    // A hook may pay for the preimage of whatever it is shown, and without the latest blocks the HTLC may have expired.
+    if (directory.isChainOld()) return this.#awaitChain();
     if (!this.isAttached) return this.#awaitHook();
-    if (request === undefined) return;
+    if (request === undefined || directory.lossOf(actor.data.incoming) !== undefined) return;
     const { channelIndex, htlc, next } = request;
     for (const hook of this.point.hooks) hook.ask({ id, channelIndex, htlc, next, failHeight: failHeightOf(htlc) });
+  }
+
+  #awaitChain(): void {
+    if (this.#timers.timeOf('chain') !== undefined) return;
+    this.#timers.after(CHAIN_POLL_MS, () => this.#options.currentTurn.afterCommit(() => this.askAgain()), 'chain');
   }
 
   #awaitHook(): void {

@@ -134,8 +134,10 @@ export class Circuits {
   /** Handles an `htlcReceived` notice that is replayed after a restart. Returns false if the HTLC has no circuit. */
   received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
     const circuit = this.#byIncoming.get(htlcKey(htlc));
-    if (circuit !== undefined && keepsRequest(circuit)) circuit.request ??= readAgain();
-    else if (circuit !== undefined) circuit.readAgain = readAgain;
+    if (circuit !== undefined && keepsRequest(circuit)) {
+      const request = circuit.request === undefined ? readAgain() : undefined;
+      if (request !== undefined) circuit.request = { ...request, isRestored: true };
+    } else if (circuit !== undefined) circuit.readAgain = readAgain;
     return this.#tell(circuit, { type: 'htlcReceived' });
   }
 
@@ -259,7 +261,7 @@ export class Circuits {
     this.#load();
     for (const [key, circuit] of this.#byIncoming)
       if (keepsRequest(circuit)) circuit.request = before.get(key)?.request;
-    this.hook.reloaded();
+    this.hook.askAgain();
   }
 
   /** Stops all timers. */
@@ -310,8 +312,17 @@ export class Circuits {
   }
 
   #pass(circuit: LiveCircuit, next: NextHop, named: OwnChannel | undefined): void {
-    if (named === undefined && this.held.wants(next)) this.#send(circuit, { type: 'hold' });
-    else this.#admit(circuit, next, named);
+    if (named !== undefined || !this.held.wants(next)) this.#admit(circuit, next, named);
+    else if (this.#mayBeStale(circuit)) this.#refuse(circuit);
+    else this.#send(circuit, { type: 'hold' });
+  }
+
+  /**
+   * A stale database may show an incoming HTLC that was removed long ago, and only its peer's `channel_reestablish` would
+   * reveal that. The outgoing channel gives no such warning if the hook had failed or settled the forward.
+   */
+  #mayBeStale({ request }: LiveCircuit): boolean {
+    return request?.isRestored === true && this.#options.directory.byIndex(request.channelIndex)?.isOffline !== false;
   }
 
   /**
@@ -355,8 +366,9 @@ export class Circuits {
         admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex, lacksReserve.has(channelIndex)),
       });
     if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
-    if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
     const { channel, admission } = choice ?? { channel: named && discounted(named), admission: 'pass' };
+    if (admission === 'pass' && this.#mayBeStale(circuit)) return this.#refuse(circuit);
+    if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
     this.#send(circuit, {
       type: 'forward',
       onionRoutingPacket: onion,

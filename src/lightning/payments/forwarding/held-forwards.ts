@@ -7,6 +7,7 @@ import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import type { NextHop } from '../switch/onion-reader.ts';
 import { isPassing, type ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
+import { beganAtMs } from './lanes.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 
 /** The longest time that we hold an HTLC while it waits for a just-in-time channel (bLIP 52, "4. Payment"). */
@@ -127,10 +128,10 @@ export class HeldForwards {
    * called whenever a circuit is loaded or has processed an event.
    */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
-    const { key, actor, createdAtMs } = circuit;
+    const { key, actor } = circuit;
     if (actor.state === 'held') {
       this.#circuits.set(key, circuit);
-      this.#timers.at(key, createdAtMs + HOLD_MS, () => this.fail(key));
+      this.#timers.at(key, beganAtMs(circuit) + HOLD_MS, () => this.fail(key));
       this.holder?.partHeld();
     } else if (before === 'held') {
       this.#circuits.delete(key);

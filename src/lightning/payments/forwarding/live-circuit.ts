@@ -54,6 +54,8 @@ export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introd
   readonly channelIndex: number;
   readonly htlc: HtlcDetails;
   readonly next: NextHop;
+  /** True if the HTLC was read from the database after a restart, rather than received from the peer. */
+  readonly isRestored?: boolean;
 }
 
 /** Creates the circuit for a new incoming HTLC. */

@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
+import { ApiError } from '../../../../src/api/errors.ts';
 import type { Hook, InterceptedForward } from '../../../../src/sdk/client/client.ts';
+import { hooksOf } from '../../../../src/sdk/client/hooks.ts';
 import { ownMesh, PREIMAGE, type HookMesh } from '../../../harness/hooks.ts';
 
 let mesh: HookMesh['mesh'];
@@ -96,6 +98,19 @@ describe('the client', () => {
     await mesh.restart('bob');
     expect((await payment).status).toBe('succeeded');
     expect(decide).toHaveBeenCalledTimes(1);
+  });
+
+  test.each([
+    ['refused', 'turn_discarded', true],
+    ['unavailable', 'chain_old', false],
+  ] as const)('repeats a preimage after the error %s %s (node comes back: %s)', async (kind, code, comesBack) => {
+    const decideforward = vi.fn(mesh.bob.decideforward).mockRejectedValueOnce(new ApiError(kind, code, code));
+    const client = hooksOf({ ...mesh.bob, decideforward }, comesBack);
+    const { forward } = await held(() => own.payGhost());
+    await mesh.bob.closehook({ hookId: 'a' });
+    hooks.push(await client.interceptForwards(() => ({ preimage: PREIMAGE }), { onError: () => {} }));
+    await vi.waitFor(() => expect(decideforward).toHaveBeenCalledTimes(2), 5_000);
+    expect(decideforward).toHaveBeenLastCalledWith({ id: forward.id, action: 'settle', preimage: PREIMAGE });
   });
 
   test('reports a preimage that came too late', async () => {
@@ -224,6 +239,18 @@ describe('after a force close of the incoming channel', () => {
     expect([await states(), await mesh.faults()]).toEqual([[state], []]);
     expect((await mesh.bob.books()).accounts.filter(({ remainderMsat }) => remainderMsat !== 0n)).toEqual([]);
   });
+});
+
+test('after a restart, a forward is not resumed unless its incoming peer has confirmed the stored state', async () => {
+  await start();
+  const { forward } = await held();
+  await mesh.kill('alice');
+  await mesh.restart('bob');
+  await mesh.wait(100_000);
+  expect((await mesh.bob.forwards()).forwards.map(({ state, outgoing }) => [state, outgoing.htlcId])).toEqual([
+    ['failing', undefined],
+  ]);
+  expect(await decide(forward.id, 'resume')).toBe(false);
 });
 
 test('a hook is shown only as much as the fee reserve can back', async () => {

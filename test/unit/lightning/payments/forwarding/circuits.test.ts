@@ -90,7 +90,7 @@ function setUp(slots = 483) {
         mustRejectHtlc: (_index, _htlc, { purpose }) => purpose === 'forward' && world.mustRejectHtlc,
         isCrowdedOut: () => world.isCrowdedOut === true,
         isChainOld: () => world.isChainOld === true,
-        lossOf: () => undefined,
+        lossOf: () => world.loss,
         slotKind: () => 'any',
         slots: (index) => ({ total: slots, free: world.free[index] ?? slots }),
         freeMsat: () => 10n ** 9n,
@@ -612,6 +612,51 @@ describe('a forward for which a hook is attached', () => {
     const { circuits, commit } = intercepted({}, {}, { isChainOld: true });
     expect(() => circuits.hook.decide('1/0', { action: 'settle', preimage })).toThrow('lacks the latest blocks');
     expect(commit()).toEqual([]);
+  });
+
+  it('is not shown to the next hook while the node lacks the latest blocks, or once its HTLC is lost', () => {
+    const { circuits, commit, hook, world, clock } = intercepted();
+    commit();
+    world.isChainOld = true;
+    hook.detach();
+    clock.advance(120_000);
+    const next = circuits.hook.point.attach();
+    expect([commit(), next.hasUnread]).toEqual([[], false]);
+    world.isChainOld = false;
+    clock.advance(1_000);
+    expect([commit(), next.hasUnread]).toEqual([[], true]);
+    next.detach();
+    world.loss = 'unconfirmed';
+    expect(circuits.hook.point.attach().hasUnread).toBe(false);
+  });
+
+  it('is held for a just-in-time channel for 90 seconds from its resumption', () => {
+    const { circuits, commit, clock } = intercepted({}, { to: 9n });
+    circuits.held.holder = fake({ isReserved: () => true, partHeld: () => {} });
+    commit();
+    clock.advance(100_000);
+    circuits.hook.decide('1/0', { action: 'resume' });
+    clock.advance(89_999);
+    expect([commit(), circuits.held.size]).toEqual([[], 1]);
+    clock.advance(1);
+    expect(commit()).toEqual(refused);
+  });
+
+  it.each([
+    ['comes back', 2n, false, ['offer 0 to 2']],
+    ['stays offline', 2n, true, refused],
+    ['stays offline', 9n, true, refused],
+  ])('is resumed after a restart only if its incoming peer %s (to %d)', (_, to, staysOffline, done) => {
+    const { circuits, commit, clock, world, channels } = intercepted({}, { to });
+    circuits.held.holder = fake({ isReserved: (id: bigint) => id === 9n, isUnpaid: () => false, partHeld: () => {} });
+    commit();
+    circuits.live.get('1/0')!.request = undefined;
+    circuits.received(incoming(0), () => requestOf(0, { to }));
+    [world.awaited, channels[0].isOffline] = [[1], true];
+    circuits.hook.decide('1/0', { action: 'resume' });
+    [world.awaited, channels[0].isOffline] = [[], staysOffline];
+    clock.advance(30_000);
+    expect(commit()).toEqual(done);
   });
 
   it('outlasts a discarded turn, and is then resumed without its hook', () => {
