@@ -319,10 +319,16 @@ export class Circuits {
 
   /**
    * A stale database may show an incoming HTLC that was removed long ago, and only its peer's `channel_reestablish` would
-   * reveal that. The outgoing channel gives no such warning if the hook had failed or settled the forward.
+   * reveal that. It may also lack an outgoing HTLC, in any channel with the next node.
    */
-  #mayBeStale({ request }: LiveCircuit): boolean {
-    return request?.isRestored === true && this.#options.directory.byIndex(request.channelIndex)?.isOffline !== false;
+  #mayBeStale({ request }: LiveCircuit, next?: OwnChannel): boolean {
+    if (request?.isRestored !== true) return false;
+    const { directory } = this.#options;
+    const onward = next === undefined ? [] : [...directory.channels()].filter(({ peer }) => peer === next.peer);
+    return (
+      directory.byIndex(request.channelIndex)?.isOffline !== false ||
+      onward.some(({ isOffline, isDisabled }) => isOffline === true || isDisabled)
+    );
   }
 
   /**
@@ -367,7 +373,7 @@ export class Circuits {
       });
     if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
     const { channel, admission } = choice ?? { channel: named && discounted(named), admission: 'pass' };
-    if (admission === 'pass' && this.#mayBeStale(circuit)) return this.#refuse(circuit);
+    if (admission === 'pass' && this.#mayBeStale(circuit, named)) return this.#refuse(circuit);
     if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
     this.#send(circuit, {
       type: 'forward',

@@ -630,6 +630,20 @@ describe('a forward for which a hook is attached', () => {
     expect(circuits.hook.point.attach().hasUnread).toBe(false);
   });
 
+  it.each([{ isOffline: true }, { isDisabled: true }])(
+    'is not resumed after a restart while another channel with the next node could have carried it: %o',
+    (state) => {
+      const { circuits, commit, channels } = intercepted();
+      commit();
+      circuits.live.get('1/0')!.request = undefined;
+      circuits.received(incoming(0), () => requestOf(0));
+      channels[0].isOffline = false;
+      Object.assign(channels[2], state);
+      circuits.hook.decide('1/0', { action: 'resume' });
+      expect(commit()).toEqual(refused);
+    },
+  );
+
   it('is held for a just-in-time channel for 90 seconds from its resumption', () => {
     const { circuits, commit, clock } = intercepted({}, { to: 9n });
     circuits.held.holder = fake({ isReserved: () => true, partHeld: () => {} });
