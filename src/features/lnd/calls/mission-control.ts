@@ -63,14 +63,16 @@ function fromGraph({ payments, router }: Node, { payee: nodeId, routeHints = [],
   return { failureReason: lacksBalance ? Reason.FAILURE_REASON_INSUFFICIENT_BALANCE : Reason.FAILURE_REASON_NO_ROUTE };
 }
 
-async function ofInvoice(text: string, timeoutSeconds: number, { node, caller, ask }: Call): Promise<Estimate> {
+async function ofInvoice(text: string, timeoutSeconds: number, call: Call): Promise<Estimate> {
+  const { node, caller, permissions, ask } = call;
   const { amountMsat = 0n, payeeNodeId, minFinalCltvExpiryDelta, routeHints, isExpired } = node.payments.decode(text);
   const payee = hexOf(payeeNodeId);
   if (amountMsat === 0n) throw failure('payment request amount must be greater than 0');
   if (payee === node.nodeId) throw failure('self-payments not allowed');
   // A probe locks funds, so it needs the right to pay. Nor is a payee behind an LSP probed: it may be asleep, or the
   // probe may make the LSP open a channel to it.
-  if (!isAllowed(caller, ['pay']) || isExpired || edgesAt(node, payee).length === 0) {
+  const mayPay = isAllowed(caller, ['pay']) && permissions.has('offchain:write');
+  if (!mayPay || isExpired || edgesAt(node, payee).length === 0) {
     const hints = payerHintsOf(hintTextsOf(lndHintsOf(routeHints)));
     return fromGraph(node, { payee, amountMsat, finalCltvDelta: minFinalCltvExpiryDelta, ...hints });
   }

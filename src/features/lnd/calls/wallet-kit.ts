@@ -55,13 +55,14 @@ async function sweepsSince(startHeight: number, call: Call): Promise<DisplayTxid
 export const walletKitCalls: readonly Served[] = [
   unary(WalletKit.method.listAccounts, 'GET /v2/wallet/accounts', 'onchain:read', {
     fields: ['name', 'addressType'],
-    async run({ name, addressType }, { node, caller }) {
+    async run({ name, addressType }, { node, caller, permissions }) {
       if (!(addressType in AddressType)) throw failure(`unhandled address type ${addressType}`);
       const accounts = accountsOf(node, name).filter(
         (account) => addressType === AddressType.UNKNOWN || addressType === account.addressType,
       );
       // The key reveals all future addresses, so it needs full access, as `runnel descriptors` does.
-      if (caller !== undefined) for (const account of accounts) account.extendedPublicKey = '';
+      if (caller !== undefined || !permissions.has('onchain:write'))
+        for (const account of accounts) account.extendedPublicKey = '';
       return { accounts };
     },
   }),

@@ -1,5 +1,5 @@
 // @module-tag long
-import { PaymentFailureReason as Reason } from 'lightning/generated/lightning_pb.js';
+import { Lightning, PaymentFailureReason as Reason } from 'lightning/generated/lightning_pb.js';
 import { Router } from 'lightning/generated/router_pb.js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
@@ -64,6 +64,9 @@ test('an invoice is probed, and a reset forgets what the probe taught, also acro
 test('no probe is sent for a macaroon that may not pay, or to a payee without public channels', async () => {
   const before = await numProbes();
   expect((await reader.call(estimateRouteFee, await invoiceOf('carol'))).routingFeeMsat).toBe(1_000n);
+  const permissions = [{ entity: 'offchain', action: 'read' }];
+  const baked = alice.with((await alice.call(Lightning.method.bakeMacaroon, { permissions })).macaroon);
+  await baked.call(estimateRouteFee, await invoiceOf('carol'));
   expect((await alice.call(estimateRouteFee, await invoiceOf('erin'))).routingFeeMsat).toBe(9_000n);
   expect(await numProbes()).toBe(before);
 });

@@ -9,7 +9,8 @@ test('ListTowers counts the backups that the tower has in each session', async (
   const hosted = await Hosted.watched('listed');
   await hosted.pay(800_000_000n);
   await hosted.pay();
-  const call: Pick<Call, 'node' | 'hangup' | 'schedule'> = {
+  const call: Pick<Call, 'node' | 'hangup' | 'schedule' | 'permissions'> = {
+    permissions: new Set(['offchain:read', 'offchain:write']),
     node: hosted.guarded.bob.node,
     hangup: new Hangup(),
     schedule: queueMicrotask,
@@ -19,4 +20,12 @@ test('ListTowers counts the backups that the tower has in each session', async (
   const pubkey = hosted.standing.address.publicKey;
   expect(await list(true)).toMatchObject({ towers: [{ pubkey, sessionInfo: [{ numSessions: 2, sessions }] }] });
   expect(await list(false)).toMatchObject({ towers: [{ numSessions: 2, sessions: [] }] });
+
+  // The key in a tower's URI admits whoever knows it.
+  const restricted = { ...call, caller: { can: ['read', 'pay'] } };
+  for (const reader of [restricted, { ...call, permissions: new Set(['offchain:read']) }]) {
+    const listed = await towerCalls[0]!.run({} as never, reader as never);
+    expect(listed).toMatchObject({ towers: [{ pubkey: { length: 33 }, addresses: [], numSessions: 2 }] });
+    expect(listed).not.toMatchObject({ towers: [{ pubkey }] });
+  }
 });

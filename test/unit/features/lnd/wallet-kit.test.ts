@@ -45,6 +45,9 @@ test('an account counts its addresses, and shows its key only to full access', a
   expect((await app.call(listAccounts, filter)).accounts).toMatchObject([
     { name: 'default', externalKeyCount: before!.externalKeyCount + 1, extendedPublicKey: '' },
   ]);
+  const permissions = [{ entity: 'onchain', action: 'read' }];
+  const baked = alice.with((await alice.call(Lightning.method.bakeMacaroon, { permissions })).macaroon);
+  expect((await baked.call(listAccounts, filter)).accounts).toMatchObject([{ extendedPublicKey: '' }]);
   expect((await mesh.alice.descriptors()).descriptors[0]!.descriptor).toContain(`]${before!.extendedPublicKey}/0/*`);
   await expect(alice.call(listAccounts, { name: 'other' })).rejects.toThrow("account name 'other' not found");
 });
