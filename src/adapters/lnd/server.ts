@@ -97,7 +97,13 @@ export class LndServer implements Host {
     const client = { remoteAddress: session.socket.remoteAddress, remotePort: session.socket.remotePort };
     const connection = this.#connections.of(client);
     if (connection === undefined) return session.destroy();
-    keepPinging(connection.socket, PINGS.grpc, () => session.destroyed || session.ping(() => {}));
+    // After a client's GOAWAY its open calls go on, but Node sends no more pings.
+    keepPinging(
+      connection.socket,
+      PINGS.grpc,
+      () => session.destroyed || session.ping(() => {}),
+      () => session.closed,
+    );
     session.on('stream', (stream, headers) => {
       // The macaroon is checked before this returns.
       void answerGrpc(this, client, stream, headers);

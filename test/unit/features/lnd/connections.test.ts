@@ -5,13 +5,14 @@ import type { IncomingMessage } from 'node:http';
 import { connect as connectHttp2, constants } from 'node:http2';
 import { Agent, request as httpsRequest } from 'node:https';
 import { connect, createServer, Socket, type AddressInfo } from 'node:net';
+import { fromBinary } from '@bufbuild/protobuf';
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { Connections } from '../../../../src/adapters/lnd/connections.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { CALLS_WITHOUT_MACAROON, MAX_CONNECTIONS, PINGS } from '../../../../src/features/lnd/limits.ts';
-import { frame, LndClient } from '../../../harness/lnd-api/client.ts';
+import { frame, LndClient, read } from '../../../harness/lnd-api/client.ts';
 
 const { getInfo, subscribeInvoices } = Lightning.method;
 const SUBSCRIBE = '/lnrpc.Lightning/SubscribeInvoices';
@@ -106,6 +107,28 @@ test('an idle gRPC connection is pinged, and dropped only once its client is sil
     vi.advanceTimersByTime(intervalMs - 2 * waitMs);
   }
   await closed;
+});
+
+test('a call outlasts the pings of a connection that its client is closing gracefully', async () => {
+  useFakeTimeouts();
+  const call = alice.with(alice.access.macaroon).open(SUBSCRIBE).end(EMPTY);
+  const invoices = read(call, (bytes) => fromBinary(subscribeInvoices.output, bytes));
+  onTestFinished(() => call.close());
+  async function expectInvoice(description: string): Promise<void> {
+    await mesh.alice.invoice({ description });
+    expect((await invoices.next()).value?.memo).toBe(description);
+  }
+  const pinged = () => new Promise((resolve) => call.session!.ping(resolve));
+  await once(call.session!, 'localSettings');
+  await pinged();
+  call.session!.close();
+  await expectInvoice('before');
+  for (let count = 0; count < 5; count++) await alice.call(getInfo);
+  vi.advanceTimersByTime(PINGS.grpc.intervalMs);
+  for (let count = 0; count < 5; count++) await alice.call(getInfo);
+  vi.advanceTimersByTime(PINGS.grpc.waitMs);
+  await turn();
+  await expectInvoice('after');
 });
 
 test('a REST connection has no idle timeout', async () => {
