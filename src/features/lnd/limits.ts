@@ -6,7 +6,10 @@ export const MAX_REQUEST_BYTES = 262_144;
 /** Each token may have this many calls and streams open, so that one client cannot lock out the others. */
 export const MAX_CALLS = { fullAccess: 4_096, restricted: 1_024, withoutMacaroon: 64 } as const;
 
-/** A stream of `SendPayment` reads no further request while it has this many payments open, as in lnd. */
+/**
+ * A stream of `SendPayment` reads no further request while it has this many payments open, as in lnd. The streams of a
+ * restricted token count together, but each may have one.
+ */
 export const MAX_PAYMENTS_OF_STREAM = 2_000;
 
 export const MAX_CONNECTIONS = 1_024;

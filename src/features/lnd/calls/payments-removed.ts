@@ -9,6 +9,7 @@ import { SendPaymentRequestSchema } from 'lightning/generated/router_pb.js';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { decodeOnce } from '../../../lightning/payments/sending/payable.ts';
+import type { Node } from '../../../node/node.ts';
 import { MAX_PAYMENTS_OF_STREAM } from '../limits.ts';
 import { duplex, unary, type Call, type Served } from '../method.ts';
 import {
@@ -18,7 +19,7 @@ import {
   type SendRequest,
   type SendResponse,
 } from '../removed-calls.ts';
-import { Code, failure, StatusError } from '../status.ts';
+import { Code, failure, StatusError, unsupported } from '../status.ts';
 import { amountOf } from '../values.ts';
 import { feeLimitOf } from './graph-routes.ts';
 import { orderOf } from './payment-order.ts';
@@ -52,7 +53,7 @@ export const removedPaymentCalls: readonly Served[] = [
   duplex(RemovedLightning.method.sendPayment, 'POST /v1/channels/transaction-stream', 'offchain:write', {
     needs: ['pay'],
     fields: SEND_FIELDS,
-    run: (requests, call) => concurrently(requests, (request) => answer(paymentOf(request), call, true)),
+    run: (requests, call) => concurrently(requests, call, (request) => answer(paymentOf(request), call, true)),
   }),
   unary(RemovedLightning.method.sendToRouteSync, 'POST /v1/channels/transactions/route', 'offchain:write', {
     needs: ['pay'],
@@ -62,7 +63,7 @@ export const removedPaymentCalls: readonly Served[] = [
   duplex(RemovedLightning.method.sendToRoute, 'none', 'offchain:write', {
     needs: ['pay'],
     fields: GIVEN_FIELDS,
-    run: (requests, call) => concurrently(requests, (request) => answer(partOf(request), call, true)),
+    run: (requests, call) => concurrently(requests, call, (request) => answer(partOf(request), call, true)),
   }),
   unary(RemovedRouter.method.sendToRoute, 'none', 'offchain:write', {
     needs: ['pay'],
@@ -113,6 +114,8 @@ const paymentOf = (request: Fields<SendRequest>): Sending => ({
     const { paymentRequest, destCustomRecords, allowSelfPayment, cltvLimit, lastHopPubkey, outgoingChanId } = request;
     const askedMsat = paymentRequest === '' ? undefined : decodeOnce(paymentRequest).amountMsat;
     const amountMsat = askedMsat ?? amountOf(request.amt, request.amtMsat);
+    // lnd takes a negative limit for none, which lets a client's mistake spend the balance on fees.
+    if ((request.feeLimit?.limit.value ?? 0n) < 0n) throw unsupported('fee_limit', 'give a limit of at least 0');
     const order = orderOf(
       create(SendPaymentRequestSchema, {
         paymentRequest,
@@ -168,9 +171,27 @@ const partOf = (request: Fields<RouteRequest>): Sending => ({
   },
 });
 
+interface Stream {
+  numOpen: number;
+  isReading: boolean;
+  wake(): void;
+}
+
+const streamsOfTokens = new WeakMap<Node, Map<number, Set<Stream>>>();
+
+/** The streams of a restricted token share their limit, since it could otherwise make the node hold millions of requests. */
+function siblingsOf({ node, caller }: Call): Set<Stream> {
+  if (caller === undefined) return new Set();
+  const byToken = streamsOfTokens.get(node) ?? new Map<number, Set<Stream>>();
+  const streams = byToken.get(caller.id) ?? new Set<Stream>();
+  streamsOfTokens.set(node, byToken.set(caller.id, streams));
+  return streams;
+}
+
 /** Yields each result as soon as it is known. A result that the client has not read yet counts against the limit. */
 async function* concurrently<Request>(
   requests: AsyncIterable<Request>,
+  call: Call,
   run: (request: Request) => Promise<Response>,
 ): AsyncIterable<Response> {
   const source = requests[Symbol.asyncIterator]();
@@ -187,16 +208,25 @@ async function* concurrently<Request>(
     }
     stream.wake();
   }
-  while (stream.hasMore || stream.numOpen > 0) {
-    if (stream.hasMore && !stream.isReading && stream.numOpen < MAX_PAYMENTS_OF_STREAM) {
-      stream.isReading = true;
-      void source.next().then(take);
+  const siblings = siblingsOf(call).add(stream);
+  const hasRoom = (): boolean =>
+    stream.numOpen === 0 || [...siblings].reduce((sum, { numOpen }) => sum + numOpen, 0) < MAX_PAYMENTS_OF_STREAM;
+  try {
+    while (stream.hasMore || stream.numOpen > 0) {
+      if (stream.hasMore && !stream.isReading && hasRoom()) {
+        stream.isReading = true;
+        void source.next().then(take);
+      }
+      const result = ended.shift();
+      if (result === undefined) await new Promise<void>((resolve) => (stream.wake = resolve));
+      else {
+        yield await result;
+        stream.numOpen--;
+        for (const each of siblings) if (each.numOpen > 0 && !each.isReading) each.wake();
+      }
     }
-    const result = ended.shift();
-    if (result === undefined) await new Promise<void>((resolve) => (stream.wake = resolve));
-    else {
-      yield await result;
-      stream.numOpen--;
-    }
+  } finally {
+    siblings.delete(stream);
+    for (const each of siblings) each.wake();
   }
 }

@@ -246,14 +246,18 @@ async function* checked(
   requireValid: () => void,
   fail: (error: unknown) => void,
 ): AsyncGenerator<Message, void> {
+  let hasActed = false;
   try {
     for await (const request of requests) {
       allowOnly(served.method.input, withRemoved(served, request), (served.fields ?? []) as never[]);
       requireValid();
+      hasActed = true;
       yield request;
     }
   } catch (error) {
-    fail(error);
+    // Clients take INVALID_ARGUMENT as proof that the call has paid nothing.
+    const isInvalid = error instanceof StatusError && error.code === Code.invalidArgument;
+    fail(hasActed && isInvalid ? failure(error.message) : error);
   }
 }
 

@@ -134,7 +134,7 @@ test('over REST, the body is one JSON object after another', async () => {
   for (const text of texts) expect((await next()).result.payment_error).toBe(String(text.length));
   request.write('ing":"z"} ]');
   expect((await next()).result.payment_error).toBe('1');
-  expect((await next()).error.code).toBe(3);
+  expect((await next()).error.code).toBe(2);
   expect(handler.seen).toEqual([...texts, 'z']);
   request.destroy();
   expect((await alice.rest('POST /v1/channels/transaction-stream', '{}\n{}\n')).text.trim().split('\n')).toHaveLength(

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
+import { MAX_PAYMENTS_OF_STREAM } from '../../../../src/features/lnd/limits.ts';
 import { RemovedLightning, RemovedRouter } from '../../../../src/features/lnd/removed-calls.ts';
 import { LndClient } from '../../../harness/lnd-api/client.ts';
 
@@ -49,6 +50,8 @@ describe('SendPaymentSync', () => {
     expect(await errorWith()).toBe('no_route');
     expect(await errorWith({ case: 'fixed', value: 100n })).toBe('no_route');
     expect(await errorWith({ case: 'fixedMsat', value: 100_999n })).toBe('no_route');
+    for (const kind of ['fixed', 'fixedMsat', 'percent'] as const)
+      await expect(errorWith({ case: kind, value: -1n })).rejects.toMatchObject({ code: 3 });
     expect(await errorWith({ case: 'percent', value: 6n })).toBe('');
   });
 
@@ -105,6 +108,37 @@ test('SendPayment answers each request when it ends, and outlasts invalid reques
   expect((await payments.next()).paymentPreimage).toHaveLength(32);
   await mesh.carol.settleinvoice({ paymentHash });
   expect(await payments.all()).toMatchObject([{ paymentError: '', paymentHash: bytesOf(paymentHash) }]);
+});
+
+test('a malformed request does not end a stream with a code that says that nothing was sent', async () => {
+  const { invoice, paymentHash } = await holdInvoice();
+  const body = `${JSON.stringify({ payment_request: invoice })}{"amt":"x"}`;
+  const { json } = await alice.rest('POST /v1/channels/transaction-stream', body);
+  await untilHeld(paymentHash);
+  expect(json.error.code).toBe(2);
+  await mesh.carol.cancelinvoice({ paymentHash });
+});
+
+test('the streams of a restricted token share one limit on open payments', async () => {
+  const { invoice, paymentHash } = await holdInvoice();
+  const paying = alice.call(sendPaymentSync, { paymentRequest: invoice });
+  await untilHeld(paymentHash);
+  const app = alice.with((await mesh.alice.createmacaroon({ budgetSat: 1n })).macaroon);
+  // A refusal waits while a payment of its hash is in flight, and any other comes at once.
+  const [waiting, refused] = [{ paymentHashString: paymentHash }, { amt: 1n }];
+  const [first, second] = [app.duplex(sendPayment), app.duplex(sendPayment)];
+  for (let count = 1; count < MAX_PAYMENTS_OF_STREAM; count++) first.send(waiting);
+  first.send(refused);
+  await first.next();
+  second.send(waiting);
+  second.send(refused);
+  const answer = second.next();
+  for (let count = 0; count < 5; count++) await app.call(Lightning.method.getInfo);
+  await mesh.carol.settleinvoice({ paymentHash });
+  await paying;
+  expect((await answer).paymentError).toBe('invoice is already paid');
+  expect((await second.next()).paymentError).toBe('invalid key length');
+  app.close();
 });
 
 describe('the calls that take a route', () => {
