@@ -141,6 +141,19 @@ function balanceBar({ localMsat, remoteMsat }: Overview['liquidity'][number]): s
   return `${'█'.repeat(ours)}${'░'.repeat(BAR_WIDTH - ours)}`;
 }
 
+function forwardStatus({
+  status,
+  state,
+  settledByHook,
+  failureCode,
+  limit,
+}: Output<'forwards'>['forwards'][number]): string {
+  if (state === 'intercepted') return `${status} (intercepted)`;
+  if (settledByHook) return `${status} (preimage from a hook)`;
+  if (failureCode === undefined) return status;
+  return `${status} (${failureCode}${limit === undefined ? '' : `: the peer's share of ${limit}`})`;
+}
+
 export const briefForwards = (output: Output<'forwards'>, peers?: Aliases): string =>
   renderForwards(output, peers, true);
 
@@ -156,9 +169,7 @@ export function renderForwards(
   };
   const rows = forwards.map((forward) => [
     (isBrief ? localTime : localTimeToMs)(forward.createdAtMs),
-    forward.failureCode === undefined
-      ? forward.status
-      : `${forward.status} (${forward.failureCode}${forward.limit === undefined ? '' : `: the peer's share of ${forward.limit}`})`,
+    forwardStatus(forward),
     channelCell(forward.incoming),
     channelCell(forward.outgoing),
     formatMsat(forward.outgoing.amountMsat),

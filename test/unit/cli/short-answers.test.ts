@@ -184,6 +184,17 @@ it.each([
   expect(render('towers', { cover, towers: [{ ...towers[0], state }] })).toMatch(new RegExp(`state +${name}\n`));
 });
 
+it('marks the forwards that wait for a hook, and those that a hook has settled', async () => {
+  const output = exampleOutput('forwards');
+  const forward = output.forwards[0]!;
+  const forwards: (typeof forward)[] = [
+    { ...forward, status: 'inFlight', state: 'intercepted' },
+    { ...forward, status: 'settled', settledByHook: true },
+  ];
+  await start({ forwards: async () => ({ ...output, forwards }) });
+  expect((await runnel('forwards')).stdout).toMatch(/inFlight \(intercepted\)[^]*settled \(preimage from a hook\)/);
+});
+
 it('names the peers of forwards, and leaves the payment hash to --verbose', async () => {
   const { incoming, paymentHash } = exampleOutput('forwards').forwards[0]!;
   const channel = { ...exampleOutput('channel'), channelId: incoming.channelId!, alias: 'erin' };
