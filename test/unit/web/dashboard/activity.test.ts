@@ -41,6 +41,17 @@ it("keeps a busy node's own payments among its forwards", () => {
   expect(rows.map(({ kind }) => kind)).toEqual([...Array(3).fill('forwarded'), ...Array(5).fill('sent')]);
 });
 
+it('shows a forward that waits for a hook, and lists one that a hook has settled as a receipt', () => {
+  const forwards: Recent['forwards'] = [
+    { ...forward, status: 'inFlight', state: 'intercepted' },
+    { ...forward, status: 'settled', settledByHook: true, feeMsat: '1000' },
+  ];
+  expect(activityOf({ ...examples, payments: [], invoices: [], forwards }, () => 'alice')).toMatchObject([
+    { kind: 'forwarded', note: 'forward · waiting for a hook' },
+    { kind: 'received', title: expect.not.stringContaining(' to '), note: 'settled by a hook · earned 1 sat' },
+  ]);
+});
+
 it("adds up to a new shop's balance, with the price of its channel and the fee of a refund", () => {
   const sale = { ...invoice, status: 'paid', description: 'Coffee', paidMsat: '5000000' } as const;
   const invoices = [

@@ -70,16 +70,39 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
   };
   const forwarded = recent.forwards
     .slice(0, Math.max(FORWARDS_AMONG_OTHERS, MOST_RECENT - sent.length - received.length))
-    .map(({ paymentHash, incoming, outgoing, status, feeMsat, failureCode, createdAtMs }): Activity => ({
-      key: `forwarded ${incoming.channelId} ${incoming.htlcId}`,
-      kind: 'forwarded',
-      paymentHash,
-      title: `From ${peerAt(incoming)} to ${peerAt(outgoing)}`,
-      note: noteOf('forward', status === 'settled' ? `earned ${formatMsat(msatOf(feeMsat))}` : failureCode),
-      timeMs: createdAtMs,
-      amountMsat: msatOf(outgoing.amountMsat),
-      status: status === 'settled' ? undefined : status,
-    }));
+    .map(
+      ({
+        paymentHash,
+        incoming,
+        outgoing,
+        status,
+        state,
+        settledByHook,
+        feeMsat,
+        failureCode,
+        createdAtMs,
+      }): Activity => {
+        const outcome = status === 'settled' ? `earned ${formatMsat(msatOf(feeMsat))}` : failureCode;
+        const row: Activity = {
+          key: `forwarded ${incoming.channelId} ${incoming.htlcId}`,
+          kind: 'forwarded',
+          paymentHash,
+          title: `From ${peerAt(incoming)} to ${peerAt(outgoing)}`,
+          note: noteOf('forward', state === 'intercepted' ? 'waiting for a hook' : outcome),
+          timeMs: createdAtMs,
+          amountMsat: msatOf(outgoing.amountMsat),
+          status: status === 'settled' ? undefined : status,
+        };
+        if (!settledByHook) return row;
+        // Nothing went out, so the node keeps the amount.
+        return {
+          ...row,
+          kind: 'received',
+          title: `From ${peerAt(incoming)}`,
+          note: noteOf('settled by a hook', outcome),
+        };
+      },
+    );
   return [...sent, ...received, ...forwarded].sort((a, b) => b.timeMs - a.timeMs).slice(0, MOST_RECENT);
 }
 
