@@ -123,7 +123,8 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         status: ({ status }) => status,
         incoming_channel: ({ incoming }) => incoming.shortChannelId ?? incoming.channelId,
         incoming_msat: ({ incoming }) => incoming.amountMsat,
-        outgoing_channel: ({ outgoing }) => outgoing.shortChannelId ?? outgoing.channelId,
+        outgoing_channel: ({ outgoing, settledByHook }) =>
+          settledByHook ? 'hook' : (outgoing.shortChannelId ?? outgoing.channelId),
         outgoing_msat: ({ outgoing }) => outgoing.amountMsat,
         // A loss is a negative fee, so that the sum of the column is what forwarding earned.
         fee_msat: ({ feeMsat, lostMsat = 0n }) => feeMsat - lostMsat,

@@ -7,6 +7,7 @@
  */
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 
 export const hookKinds = ['forwards', 'channels'] as const;
@@ -23,6 +24,7 @@ export interface HookOptions {
   readonly requiredHooks?: readonly HookKind[] | undefined;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly tasks: Pick<Tasks, 'child'>;
+  readonly logger?: Logger;
 }
 
 /** One attached program, with the questions that it has yet to answer. */
@@ -86,6 +88,7 @@ export class HookPoint<Question extends { readonly id: string }> {
   readonly isRequired: boolean;
   readonly #kind: HookKind;
   readonly #alarms: HookOptions['alarms'];
+  readonly #logger: Logger | undefined;
   readonly #timers: Tasks;
   readonly #hooks = new Set<Hook<Question>>();
   readonly #overdue = new Set<string>();
@@ -96,6 +99,7 @@ export class HookPoint<Question extends { readonly id: string }> {
     this.isRequired = options.requiredHooks?.includes(kind) === true;
     this.#kind = kind;
     this.#alarms = options.alarms;
+    this.#logger = options.logger;
     this.#timers = options.tasks.child();
     this.#onChange = onChange;
   }
@@ -118,11 +122,13 @@ export class HookPoint<Question extends { readonly id: string }> {
       );
     const detach = (): void => {
       if (!this.#hooks.delete(hook)) return;
+      this.#logger?.info(`a hook for ${this.#kind} was detached`);
       this.#onChange(hook, false);
       hook.withdrawAll();
     };
     const hook: Hook<Question> = new Hook(detach, (id, isOpen) => this.#watch(id, isOpen));
     this.#hooks.add(hook);
+    this.#logger?.info(`a hook for ${this.#kind} was attached`);
     this.#alarms.clear('hook_missing', this.#kind);
     this.#onChange(hook, true);
     return hook;

@@ -86,6 +86,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentS
     losses: earlier.unbackedLimit,
     refusesSpontaneous: options.refusesSpontaneous,
     requiredHooks: options.requiredHooks,
+    logger,
     alarms,
     tasks: earlier.tasks,
     peerShares: options.peerShares ?? DEFAULT_PEER_SHARES,
