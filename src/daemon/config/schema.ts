@@ -1,3 +1,7 @@
+/**
+ * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
+ * flag, its check, its default and its help all come from here.
+ */
 import { z } from 'zod';
 import { DEFAULT_UPDATE_RATE } from '../../../machines/forwarding/balance-fee.ts';
 import { DEFAULT_PEER_SHARES } from '../../../machines/forwarding/peer-share.ts';
@@ -28,10 +32,6 @@ import {
 } from '../../api/setting-values.ts';
 import { featureSettings } from '../../features/all/contract.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
-/**
- * Declares every key of the daemon's configuration once. Its place in `runneld.toml`, its environment variable, its
- * flag, its check, its default and its help all come from here.
- */
 import { hookKinds } from '../../lightning/hooks/hook-point.ts';
 import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import { connectionSettings, relaySettings } from './connection-settings.ts';

@@ -17,7 +17,7 @@ export const defaultFinalDelta = ({ options }: Node): number =>
 export function checkCltvLimit(cltvLimit: number, finalDelta: number): number {
   const limit = cltvLimit >>> 0 || MAX_HTLC_CLTV;
   if (limit > MAX_HTLC_CLTV) throw failure(`total time lock of ${limit} exceeds max allowed ${MAX_HTLC_CLTV}`);
-  if (limit <= finalDelta) throw failure(`cltv limit ${limit} should be greater than ${finalDelta}`);
+  if (limit < finalDelta) throw failure(`cltv limit ${limit} should be greater than ${finalDelta}`);
   return limit;
 }
 

@@ -129,9 +129,11 @@ describe('SendPaymentV2', () => {
 
   test("a cltv_limit that the invoice's delta exceeds gives the error that Boltz's backend looks for", async () => {
     const { invoice: paymentRequest } = await mesh.bob.invoice({ amountMsat: 1_000n, finalCltvDelta: 80 });
-    await expect(alice.call(send, { paymentRequest, cltvLimit: 83 })).rejects.toThrow(
-      'cltv limit 83 should be greater than 83',
+    await expect(alice.call(send, { paymentRequest, cltvLimit: 82 })).rejects.toThrow(
+      'cltv limit 82 should be greater than 83',
     );
+    // lnd refuses this limit too, although it is enough for a payment to a peer.
+    expect((await alice.call(send, { paymentRequest, cltvLimit: 83 })).status).toBe(Status.SUCCEEDED);
   });
 
   test('weighs a failed attempt by time_pref, which LNbits always sends', async () => {
