@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hexOf } from '../../../protocols/hex.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
+import { Tasks } from '../../../src/common/runtime/tasks.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
@@ -47,6 +48,7 @@ describe('the part that pays', () => {
       fake({
         nodeId,
         alarms,
+        tasks: new Tasks(new VirtualClock()),
         channels: fakeChannels([]),
         feed: { height: 500 },
         gossip: { store: { graph: new ChannelGraph(), alias: () => undefined } },
@@ -127,7 +129,14 @@ describe('the part that keeps peers', () => {
     const channels = fakeChannels(theirs.map((data, index) => fakeChannel(index, { data })));
     const parts = createNetwork(
       optionsOf({ chain: {}, network: {} }),
-      fake({ nodeId, channels, channelStore: { formerPeers: () => [] }, feed: {}, dispatcher: {} }),
+      fake({
+        nodeId,
+        tasks: new Tasks(new VirtualClock()),
+        channels,
+        channelStore: { formerPeers: () => [] },
+        feed: {},
+        dispatcher: {},
+      }),
     );
     vi.spyOn(parts.peers, 'isWanted').mockReturnValue(isWanted);
     expect([parts.isKept('peer'), parts.isNeeded('peer')]).toEqual([isKept, isNeeded]);
