@@ -66,8 +66,8 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
   forwarding: {
     order: [
       'received',
-      'intercepted',
       'offering',
+      'intercepted',
       'held',
       'waiting',
       'offered',

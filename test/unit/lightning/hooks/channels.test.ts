@@ -3,13 +3,13 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import type { ChannelRequest, Hook } from '../../../../src/sdk/client/client.ts';
 
-const begin = async (bob: object = {}, alice: object = {}) => {
+const begin = async (bob: object = {}, alice: object = {}, first: [string, string] = ['alice', 'bob']) => {
   const made = await startMesh({
     nodes: [
       { name: 'alice', ...alice },
       { name: 'bob', ...bob },
     ],
-    channels: [['bob', 'alice', 100_000n]],
+    channels: [[...first, 100_000n]],
   });
   stop = () => made.stop();
   const open = (amountSat = 500_000n) =>
@@ -104,7 +104,7 @@ test("a hook cannot accept more than the node's limit of pending channels", asyn
 });
 
 test('with hooks.required, channels are rejected while no hook is attached', async () => {
-  const { mesh, open } = await begin({ hooks: { required: ['channels'] } });
+  const { mesh, open } = await begin({ hooks: { required: ['channels'] } }, {}, ['bob', 'alice']);
   expect(await open()).toMatch('channel rejected');
   expect((await mesh.bob.overview()).alarms).toMatchObject([{ code: 'hook_missing' }]);
   hooks.push(await mesh.bob.acceptChannels(() => 'accept'));
