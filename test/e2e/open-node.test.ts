@@ -293,6 +293,7 @@ describe('hooks', () => {
       await open('payer'),
       await open('hub', { hooks: { required: ['forwards', 'channels'] }, apiPort: 0 }),
     ];
+    await chain.mine(102);
     for (const node of [payer, hub])
       await payFromFaucet(chain.rpc, [{ address: (await node.newaddress()).address, amountSat: 2_000_000n }]);
     await chain.mine(1);
