@@ -45,10 +45,6 @@ export class Hook<Question extends { readonly id: string }> {
     return this.#unread.size > 0;
   }
 
-  isOpen(id: string): boolean {
-    return this.#open.has(id);
-  }
-
   /** Returns the oldest questions that the program has not read, and marks them as read. */
   read(limit: number): Question[] {
     const questions: Question[] = [];
