@@ -52,6 +52,7 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     },
     peerShares: config.jamming,
     requiredHooks: config.hooks.required,
+    publicPort: { url: config.public.url, names: config.public.names },
     journalLimits: config.journal,
     signingDelayMs: SIGNING_DELAY_MS,
   } satisfies Partial<NodeOptions>;

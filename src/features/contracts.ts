@@ -5,6 +5,7 @@ export * as buying from './buying/contract.ts';
 export * as cold from './cold/contract.ts';
 export * as history from './history/contract.ts';
 export * as lnd from './lnd/contract.ts';
+export * as lnurl from './lnurl/contract.ts';
 export * as mail from './mail/contract.ts';
 export * as nwc from './nwc/contract.ts';
 export * as selling from './selling/contract.ts';

@@ -4,6 +4,7 @@ export { audit } from './audit/feature.ts';
 export { buying } from './buying/feature.ts';
 export { cold } from './cold/feature.ts';
 export { history } from './history/feature.ts';
+export { lnurl } from './lnurl/feature.ts';
 export { mail } from './mail/feature.ts';
 export { nwc } from './nwc/feature.ts';
 export { selling } from './selling/feature.ts';

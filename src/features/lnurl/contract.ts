@@ -1,0 +1,3 @@
+/** Methods for zaps (NIP-57), withdraw links (LUD-03) and login links (LUD-04). */
+
+export const methods = {};
