@@ -46,6 +46,13 @@ function notPastTor(): Promise<never> {
   return Promise.reject(new AddressError('address_no_resolver', message));
 }
 
+/** Returns the way to ask the DNS that the settings allow. */
+export function askOf(resolver: Resolvers | undefined, dialer: Dialer, signal: AbortSignal): Ask {
+  if (resolver === undefined) return noResolver;
+  // The system's resolvers would be asked past Tor.
+  return typeof resolver === 'function' && dialer.isStrict ? notPastTor : askResolver(resolver, dialer, signal);
+}
+
 /** Looks up addresses in the DNS (BIP 353) and on the web (LNURL-pay). It keeps nothing between two look-ups. */
 export class AddressResolver implements Addresses {
   readonly #options: AddressResolverOptions;
@@ -129,15 +136,12 @@ export class AddressResolver implements Addresses {
     }
     const lookUp = new AbortController();
     this.#underWay.add(lookUp);
-    const { resolver, clock, dialer = new Dialer() } = this.#options;
+    const { clock, dialer = new Dialer() } = this.#options;
     const { signal } = lookUp;
     const limitMs = Math.min(LOOK_UP_MS + (dialer.hasTor ? TOR_EXTRA_MS : 0), (seconds ?? Infinity) * 1_000);
     const cancelTimer = clock.setTimer(limitMs, () => lookUp.abort());
-    // The system's resolvers would be asked past Tor.
-    const isBarred = typeof resolver === 'function' && dialer.isStrict;
     try {
-      const ask = resolver === undefined ? noResolver : isBarred ? notPastTor : askResolver(resolver, dialer, signal);
-      return await run({ ask, dialer, signal });
+      return await run({ ask: askOf(this.#options.resolver, dialer, signal), dialer, signal });
     } catch (cause) {
       if (!(cause instanceof WireError)) throw cause;
       throw new AddressError('address_bad_answer', `a DNS response is malformed: ${cause.message}`, { cause });

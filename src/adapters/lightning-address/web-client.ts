@@ -5,6 +5,7 @@ import { harmless } from '../../../protocols/harmless-text.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import type { DialOptions } from '../tcp/dialer.ts';
 import { readBody, sendRequest, type HttpOptions } from '../tcp/http.ts';
 import { followAliases } from './dns/aliases.ts';
 import { TYPES, type Ask } from './dns/message.ts';
@@ -64,19 +65,15 @@ export const hostOf = (url: URL): string => url.hostname.replaceAll(/^\[|\]$|\.$
 async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: number; location?: string; body: string }> {
   const host = hostOf(url);
   const { signal, authorities, dialer, httpsPort } = options;
-  // Tor looks up the name itself, and connects to no private address.
-  const addresses = dialer.needsTor(host) && !isIP(host) ? [] : await addressesOf(host, options);
+  const direct = await checkedRoute(host, options);
   try {
-    // A direct connection goes to the addresses that were checked. A second look-up could give others.
-    const found = addresses.map((address) => ({ address, family: isIP(address) }));
-    const lookup: LookupFunction = (_, __, done) => process.nextTick(done, null, found);
     const response = await sendRequest(url, {
       dialer,
       host,
       httpsPort,
       authorities,
       signal,
-      direct: { lookup, autoSelectFamily: true },
+      direct,
       headers: { accept: 'application/json', 'user-agent': 'Runnel' },
     });
     const { statusCode: status = 0, headers } = response;
@@ -95,7 +92,19 @@ async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: numbe
   }
 }
 
-async function addressesOf(host: string, { ask, privateHosts }: WebOptions): Promise<string[]> {
+type GuardOptions = Pick<WebOptions, 'ask' | 'dialer' | 'privateHosts'>;
+
+/** Returns how to dial a host that an attacker may have named. Rejects with `AddressError` if the host is private. */
+export async function checkedRoute(host: string, options: GuardOptions): Promise<NonNullable<DialOptions['direct']>> {
+  // Tor looks up the name itself, and connects to no private address.
+  const addresses = options.dialer.needsTor(host) && !isIP(host) ? [] : await addressesOf(host, options);
+  // A direct connection goes to the addresses that were checked. A second look-up could give others.
+  const found = addresses.map((address) => ({ address, family: isIP(address) }));
+  const lookup: LookupFunction = (_, __, done) => process.nextTick(done, null, found);
+  return { lookup, autoSelectFamily: true };
+}
+
+async function addressesOf(host: string, { ask, privateHosts }: GuardOptions): Promise<string[]> {
   const lookUp = async (type: number, size: number): Promise<Uint8Array[]> =>
     (await followAliases(ask, nameOf(host), type)).data.filter(({ length }) => length === size).slice(0, MAX_ADDRESSES);
   // RFC 6761, "Domain Name Reservation Considerations for localhost": a resolver is not asked for this name.
