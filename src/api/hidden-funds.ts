@@ -21,7 +21,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const isPlain = (value: unknown): value is Fields => (value as Fields | undefined)?.constructor === Object;
 
-/** Replaces the causes in an output, wherever it has payments, their attempts, probes or payouts. */
+/** Replaces the causes in an output, wherever it has payments, their attempts, probes, payouts or withdraw links. */
 export function outputWithoutFunds(output: unknown): unknown {
   if (Array.isArray(output)) return output.map(outputWithoutFunds);
   if (!isPlain(output)) return output;
@@ -32,7 +32,8 @@ export function outputWithoutFunds(output: unknown): unknown {
     shown.failure = { ...failure, message };
     if (output.text !== undefined && failure.nodeId === undefined) shown.text = `failed: ${message}`;
   }
-  if (output.payoutId !== undefined && output.problem !== undefined) shown.problem = 'the payment failed';
+  if ((output.payoutId ?? output.linkId) !== undefined && output.problem !== undefined)
+    shown.problem = 'the payment failed';
   return shown;
 }
 

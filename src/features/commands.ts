@@ -4,6 +4,7 @@ export { buying } from './buying/commands.ts';
 export { cold } from './cold/commands.ts';
 export { failover } from './failover/commands.ts';
 export { lnd } from './lnd/commands.ts';
+export { lnurl } from './lnurl/commands.ts';
 export { mail } from './mail/commands.ts';
 export { nwc } from './nwc/commands.ts';
 export { selling } from './selling/commands.ts';

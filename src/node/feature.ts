@@ -46,6 +46,8 @@ export interface Running<Table extends Methods = Methods> {
   attestationReceived?(nodeId: NodeId, message: MessageOf<'channel_attestation'>): void;
   /** Called after a channel has changed, once the change is on disk. */
   channelChanged?(channel: LiveChannel): void;
+  /** Called when the database is proved to be an old copy, which lacks writes from before this start. */
+  databaseIsStale?(): void;
   /** Called whenever the node has processed all known blocks. */
   chainCurrent?(): void;
   /** Returns true if the feature needs a connection to this peer, even though we have no channel with the peer. */

@@ -142,6 +142,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const unverifiedChannels: UnverifiedChannels = new UnverifiedChannels(options, {
     dispatcher,
     tasks,
+    onStale: () => Object.values(parts.features).forEach((each) => each.databaseIsStale?.()),
     ...channels,
     ...chain,
   });

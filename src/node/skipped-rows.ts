@@ -18,7 +18,18 @@ const TABLES: Readonly<Record<string, RegExp>> = {
   feed: /^$/,
 };
 /** The first of these fields that an entry has identifies the entry. */
-const ID_FIELDS = ['offerId', 'payoutId', 'paymentHash', 'txid', 'id', 'number', 'channel', 'reference', 'nodeId'];
+const ID_FIELDS = [
+  'offerId',
+  'payoutId',
+  'linkId',
+  'paymentHash',
+  'txid',
+  'id',
+  'number',
+  'channel',
+  'reference',
+  'nodeId',
+];
 
 /**
  * Wraps each method whose output has the field `skippedRows`, and fills that field with the damaged rows that were

@@ -166,7 +166,7 @@ export class TokenStore {
     return this.#secretHashes.get(id);
   }
 
-  isValid({ id }: Token): boolean {
+  isValid({ id }: Pick<Token, 'id'>): boolean {
     return this.#refusal(id) === undefined;
   }
 

@@ -36,7 +36,7 @@ const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
     /^(tokens|nwc_connections)$/,
     'this token or wallet app is refused: run `runnel token revoke` with its number, and create a new one',
   ],
-  [/^(offers|payouts|tips)$/, 'the node ignores it: create a new one if you still need it'],
+  [/^(offers|payouts|withdraw_links|tips)$/, 'the node ignores it: create a new one if you still need it'],
   [
     /^(forwarding_policies|balance_steps)$/,
     'the channel has the default fees and limits, and forwards: set its policy again with `runnel setpolicy`',

@@ -12,6 +12,7 @@ import { limitRows, sumRows } from '../../features/accounting/archived-sums.ts';
 import { noteRows } from '../../features/accounting/noted-shares.ts';
 import { boughtRows } from '../../features/buying/purchases.ts';
 import { outsideRows, psbtRows } from '../../features/cold/outside-store.ts';
+import { linkPaymentRows, WITHDRAW_LINK_TABLE } from '../../features/lnurl/withdraw/store.ts';
 import { inboxRows } from '../../features/mail/inbox.ts';
 import { connectionRows, metadataRows } from '../../features/nwc/store.ts';
 import { reservationRows } from '../../features/selling/reservations.ts';
@@ -127,6 +128,8 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   tipRows,
   codeRows(OFFER_TABLE),
   codeRows(PAYOUT_TABLE),
+  codeRows(WITHDRAW_LINK_TABLE),
+  linkPaymentRows,
   rateRows,
   eventRows('feed_events'),
   eventRows('feed_expiries'),

@@ -6,9 +6,11 @@ import { Hangup } from '../../common/hangup.ts';
 import type { Logger } from '../../common/logging.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { contract, type Api } from '../../features/all/contract.ts';
+import { WITHDRAW_PATH } from '../../features/lnurl/withdraw/contract.ts';
 import { addressRouter } from '../../sdk/checkout/address-router.ts';
 import { orderRouter } from '../../sdk/checkout/order-routes.ts';
 import type { Router } from '../../sdk/checkout/public-routes.ts';
+import { withdrawRouter } from '../../sdk/checkout/withdraw-router.ts';
 import { typedMethods, type Methods } from '../../sdk/client/client-methods.ts';
 import type { Config } from '../config/config.ts';
 import type { RunningNode } from '../facade.ts';
@@ -19,7 +21,8 @@ function routersOf(node: Methods, { url, names }: Config['public'], logger: Logg
   const onProblem = ({ message }: Error): void => logger.warn(`a payer's request was rejected: ${message}`);
   const name = url === undefined ? undefined : new URL(url).hostname;
   const orders = orderRouter({ path: CHECKOUT_PATH, name, show: (orderId) => node.showorder({ orderId }), onProblem });
-  return url === undefined ? [orders] : [orders, addressRouter(node, { url, names }, onProblem)];
+  if (url === undefined) return [orders];
+  return [orders, addressRouter(node, { url, names }, onProblem), withdrawRouter(node, WITHDRAW_PATH, onProblem)];
 }
 
 /** Throws `ApiError` if the port cannot be opened. */

@@ -1,7 +1,13 @@
 /** The commands for withdraw links and login links. */
 import { commands } from '../../cli/command.ts';
+import { renderNewWithdrawLink, renderWithdrawLink, renderWithdrawLinks } from './commands/withdraw-links.ts';
 
 export const lnurl = commands({
   topic: 'links',
-  entries: {},
+  groups: { withdrawlink: 'Make, list and revoke links with which any wallet claims a payment from this node' },
+  entries: {
+    createwithdrawlink: { text: renderNewWithdrawLink, showsQr: true },
+    withdrawlinks: { text: renderWithdrawLinks },
+    revokewithdrawlink: { text: renderWithdrawLink },
+  },
 });

@@ -2,10 +2,21 @@
 import { feature, type Own } from '../../node/feature.ts';
 import * as contract from './contract.ts';
 import type { PublicPortOption } from './public-port.ts';
+import { withdrawApi } from './withdraw/api.ts';
+import { WithdrawLinks } from './withdraw/links.ts';
+import { withdrawMigrations } from './withdraw/store.ts';
 
 export const lnurl = feature({
   contract,
-  create(_node, _own: Own<typeof contract, PublicPortOption>) {
-    return { api: {} };
+  migrations: { 'withdraw links': withdrawMigrations },
+  checksums: { withdraw_links: {}, withdraw_payments: { where: "$.status = 'inFlight'" } },
+  create(node, { options }: Own<typeof contract, PublicPortOption>) {
+    const links = new WithdrawLinks(node);
+    return {
+      api: { ...withdrawApi(node, links, options.publicPort?.url) },
+      turn: links,
+      databaseIsStale: () => links.stopOlder(),
+      stop: () => links.stop(),
+    };
   },
 });

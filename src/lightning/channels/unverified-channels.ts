@@ -56,6 +56,7 @@ interface Parts {
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly funding: Pick<Funding, 'broadcastChannelTx'>;
   readonly onchainResolver: Pick<OnchainResolver, 'update'>;
+  readonly onStale?: () => void;
 }
 
 type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'> & {
@@ -142,6 +143,12 @@ export class UnverifiedChannels {
     this.#states = this.#store.all();
     this.#uncheckedSinceStart.clear();
     for (const channel of uncheckedSinceStart) if (!isSpent(channel)) this.#alarm(channel);
+    this.#parts.onStale?.();
+  }
+
+  /** Whether there is evidence that the database lacks writes, which a channel's peer has yet to refute. */
+  get isSuspect(): boolean {
+    return [...this.#states].some(([index, doubt]) => doubt === 'suspect' && this.isWaiting(index));
   }
 
   /**

@@ -17,7 +17,7 @@ export interface CodeActorsOptions<Kind extends Code, Event, Effect> {
   readonly clock: Clock;
   readonly step: (code: Kind, event: Event | Expire) => Stepped<Kind['state'], Partial<Kind>, Effect>;
   /** Hears of a code that is new or has changed, once that is on disk. */
-  readonly publish: (code: Kind) => void;
+  readonly publish?: (code: Kind) => void;
 }
 
 /** Runs the charts of one kind of code. A code waits on disk, and is in memory only in a turn that changes it. */
@@ -47,7 +47,7 @@ export class CodeActors<Kind extends Code, Event, Effect> {
     const { inTurnApi, publish } = this.#options;
     this.#changed.set(code.id, code);
     inTurnApi.afterCommit(() => {
-      publish(code);
+      publish?.(code);
       if (code.expiresAtMs !== undefined) this.#watch();
     });
   }

@@ -3,7 +3,7 @@ import { checkColumns, isHash, RowReader, SkippedRowids, stateOf } from '../../c
 import type { Page } from '../payments/records.ts';
 import { readPage, type Condition } from '../payments/storage/list-page.ts';
 
-/** A code is an offer or a payout: a text that this node's owner shows to others. */
+/** A code is an offer, a payout or a withdraw link: a text that this node's owner shows to others. */
 export interface Code<State extends string = string> {
   /** The hash of the code's fields, in hex. */
   readonly id: string;
@@ -29,7 +29,7 @@ interface CodeRow {
 
 /** Describes the table of one kind of code. */
 export interface CodeTable<Kind extends Code, Row> {
-  readonly name: 'offers' | 'payouts';
+  readonly name: 'offers' | 'payouts' | 'withdraw_links';
   readonly chart: { readonly states: object };
   /** Throws if the text of a code is invalid. */
   readonly read: (text: string) => unknown;

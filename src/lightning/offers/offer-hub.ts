@@ -23,6 +23,7 @@ import type { OfferKey } from '../../bitcoin/keys/signer-api.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import type { Destination, Received } from '../onion-messages/types.ts';
 import { PaymentError } from '../payments/errors.ts';
+import { isBolt12 } from '../payments/in-turn-payments.ts';
 import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/receiving/invoice-maker.ts';
 import type { InvoiceRecord } from '../payments/records.ts';
 import { METADATA_BYTES } from './address.ts';
@@ -76,7 +77,9 @@ export class OfferHub {
         limiter.giveBack(String(CONTENT_TYPES.invoiceRequest), 1);
         inTurnApi.afterCommit(() => this.#sent.paid(paymentHash));
       },
-      ended: (paymentHash, problem) => this.payouts.ended(paymentHash, problem),
+      ended: (paymentHash, problem, invoice) => {
+        if (isBolt12(invoice)) this.payouts.ended(paymentHash, problem);
+      },
     });
   }
 

@@ -5,6 +5,8 @@ import type { HeldForwards } from './forwarding/held-forwards.ts';
 import type { InvoiceRegistry } from './receiving/invoice-registry.ts';
 import type { PaymentPlan, PayRequest } from './sending/payment-request.ts';
 import type { PaymentSender } from './sending/payment-sender.ts';
+import type { RefundRequest } from './sending/refunds.ts';
+import type { Labels } from './storage/labels.ts';
 
 /**
  * A listener for changes to invoices and payments. It is called within the turn that makes the change, so its own
@@ -15,9 +17,9 @@ export interface PaymentsListener {
    * Called when a BOLT 12 invoice's received amount changes: either the invoice was paid, or one of its HTLCs was lost
    * on chain.
    */
-  received(paymentHash: Uint8Array, beforeMsat: Msat, nowMsat: Msat): void;
-  /** Called when our payment of a BOLT 12 invoice has ended. If the payment failed, `problem` is the reason. */
-  ended(paymentHash: Uint8Array, problem: string | undefined): void;
+  received?(paymentHash: Uint8Array, beforeMsat: Msat, nowMsat: Msat): void;
+  /** Called when our payment of an invoice has ended. If the payment failed, `problem` is the reason. */
+  ended(paymentHash: Uint8Array, problem: string | undefined, invoice: string): void;
 }
 
 /** Lets other modules create invoices and payments atomically with changes to their own tables. */
@@ -37,12 +39,11 @@ export interface InTurnPayments {
   /** Returns the circuit of an incoming HTLC, or undefined if the HTLC is not currently being forwarded. */
   forwardOf(incoming: HtlcLocation): CircuitData | undefined;
   plan(request: PayRequest): PaymentPlan;
+  /** See `Refunds.plan`. */
+  planRefund(request: RefundRequest, tokenId: number | undefined): PaymentPlan | undefined;
+  readonly labels: Pick<Labels, 'set'>;
   readonly invoices: Pick<InvoiceRegistry, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
   readonly payments: Pick<PaymentSender, 'pay' | 'stateOf' | 'budgets'>;
 }
 
-/**
- * Returns true for a BOLT 12 invoice. `PaymentsListener` handles only BOLT 12 invoices. For any other invoice, callers
- * skip the listener, which saves database queries.
- */
 export const isBolt12 = (invoice: string | undefined): invoice is string => invoice?.startsWith('lni1') === true;

@@ -98,7 +98,10 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
       labels,
       store: stores.payments,
     });
-    this.inTurnApi = this.#actors.inTurnApi((request) => planInvoice(request, this.#payer, this.#actors.moment()));
+    this.inTurnApi = this.#actors.inTurnApi({
+      plan: (request) => planInvoice(request, this.#payer, this.#actors.moment()),
+      planRefund: (request, tokenId) => this.#refunds.plan(request, tokenId, this.#actors.moment()),
+    });
   }
 
   /** Must be called once the channels are loaded. */
@@ -267,10 +270,16 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     const { paymentHash } = request;
     if (this.stores.invoices.get(paymentHash)?.state === 'settling') await this.#refunds.settled(paymentHash);
     await this.#actors.command(() => {
-      const plan = this.#refunds.plan(request, tokenId, this.#actors.moment());
+      const plan = this.inTurnApi.planRefund(request, tokenId);
       if (plan !== undefined) this.#actors.payments.pay({ ...plan, tokenId });
     });
     return this.getPayment(decodeInvoice(request.invoice).paymentHash);
+  }
+
+  /** Resolves with the most that a refund may cost now, or with `wantedMsat` if that fits. Rejects as `refund` does. */
+  async refundable(paymentHash: Uint8Array, wantedMsat: Msat | undefined, tokenId?: number): Promise<Msat> {
+    if (this.stores.invoices.get(paymentHash)?.state === 'settling') await this.#refunds.settled(paymentHash);
+    return this.#refunds.refundableMsat(paymentHash, wantedMsat, tokenId);
   }
 
   /**

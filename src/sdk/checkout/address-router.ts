@@ -6,6 +6,7 @@ import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import type { Methods } from '../client/client-methods.ts';
 import type { Answer } from '../paywall/admission/answer.ts';
 import { ChallengeRate, type ChallengeLimits } from '../paywall/admission/challenge-rate.ts';
+import { jsonAnswer, refusal, TOO_OFTEN } from './lnurl-answers.ts';
 import type { PublicRequest, Router } from './public-routes.ts';
 
 export interface AddressTerms {
@@ -171,23 +172,6 @@ function payeeOf(name: string, { url, description }: AddressTerms): Payee {
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-const jsonAnswer = (status: number, body: object, headers: Answer['headers'] = {}): Answer => ({
-  status,
-  headers: {
-    'content-type': 'application/json',
-    'x-content-type-options': 'nosniff',
-    // A cache would give one invoice to two payers.
-    'cache-control': 'no-store',
-    // Wallets also run in web pages.
-    'access-control-allow-origin': '*',
-    ...headers,
-  },
-  body: JSON.stringify(body),
-});
-
-const refusal = (status: number, reason: string, headers?: Answer['headers']): Answer =>
-  jsonAnswer(status, { status: 'ERROR', reason }, headers);
-
 const isWithin = ({ minMsat, maxMsat }: Limits, amountMsat: Msat): boolean =>
   amountMsat >= minMsat && amountMsat <= maxMsat;
 const outside = ({ minMsat, maxMsat }: Limits): Answer =>
@@ -195,4 +179,3 @@ const outside = ({ minMsat, maxMsat }: Limits): Answer =>
 
 const CANNOT_RECEIVE = refusal(503, 'The payee cannot receive this amount at the moment. Try again later.');
 const NOT_FOUND = refusal(404, 'Not found');
-const TOO_OFTEN = refusal(429, 'There were too many requests. Try again in a minute.', { 'retry-after': '60' });

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { CHECKOUT_PATH } from '../../api/contract/orders.ts';
+import { publicUrl } from '../../common/input/own-address.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
 import { ApiError, type Input, type Output } from '../client/client.ts';
 import { ChallengeRate, type ChallengeLimits } from '../paywall/admission/challenge-rate.ts';
@@ -13,6 +14,7 @@ import { Proxies } from '../paywall/http/paid-request.ts';
 import { checkOptions, type PaywallOptions } from '../paywall/options.ts';
 import { orderRouter } from './order-routes.ts';
 import { publicRoutes, type PublicRoutes } from './public-routes.ts';
+import { withdrawRouter } from './withdraw-router.ts';
 
 export type { WebhookPayload } from '../client/feed-types.ts';
 export { PaywallError } from '../paywall/errors.ts';
@@ -32,12 +34,20 @@ export interface CheckoutOptions extends Pick<
   readonly name?: string;
   /** The path below which the pages lie. The default is `/checkout`. */
   readonly path?: string;
+  /** Where wallets reach the app, such as `https://shop.example`. Without it, the node's public port serves refunds. */
+  readonly url?: string;
   /** How many orders buyers may cause. The default is 60 for each buyer and 3,000 in all. */
   readonly ordersPerMinute?: Partial<ChallengeLimits>;
 }
 
 /** The `url` is the path of the order's page in the app. */
 export type Order = Output<'order'> & { readonly url: string };
+
+/** `paymentHash` is that of the paid order. `amountMsat` includes the fee, and defaults to all that is left. */
+export type RefundTerms = { readonly paymentHash: string } & Pick<
+  Input<'createwithdrawlink'>,
+  'amountMsat' | 'description' | 'expirySeconds' | 'maxFeeMsat' | 'label'
+>;
 
 /** The buyer's request in node:http, Express or Fastify, Hono's context, or the buyer's IP address. */
 export type Buyer =
@@ -51,6 +61,8 @@ export type Buyer =
 export interface Checkout extends PublicRoutes {
   /** Makes an order. Rejects with `TooManyOrdersError`, or with the node's `ApiError`. */
   order(terms: Input<'order'>, buyer?: Buyer): Promise<Order>;
+  /** Makes a withdraw link with which the buyer's wallet claims a refund. Rejects with the node's `ApiError`. */
+  refundLink(terms: RefundTerms): Promise<Output<'createwithdrawlink'>>;
 }
 
 export class TooManyOrdersError extends RunnelError {
@@ -63,23 +75,34 @@ export class TooManyOrdersError extends RunnelError {
 }
 
 /** Makes a checkout. The node keeps the orders, so any process of an app serves any buyer. Throws `PaywallError`. */
-export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...options }: CheckoutOptions): Checkout {
+export function checkout({
+  name,
+  url,
+  path = CHECKOUT_PATH,
+  ordersPerMinute = {},
+  ...options
+}: CheckoutOptions): Checkout {
   if (!/^(\/[\w.~-]+)+\/?$/.test(path))
     throw new PaywallError('paywall_option', `path: expected a path such as /checkout; got ${path}`);
   const prefix = path.replace(/\/$/, '');
+  const origin = publicUrl.optional().safeParse(url);
+  if (!origin.success) throw new PaywallError('paywall_option', `url: ${origin.error.issues[0]?.message}`);
+  const refundPath = `${prefix}/refund`;
+  const servedAt = origin.data === undefined ? undefined : { url: origin.data, path: refundPath };
   const onProblem =
     options.onProblem ??
     (({ message, code }: PaywallError) => process.emitWarning(message, { type: 'CheckoutWarning', code }));
   const checked = checkOptions({ ...options, onProblem, challengesPerMinute: ordersPerMinute });
   const [seller, proxies] = [new Seller(checked), new Proxies(checked.proxies)];
   const rate = new ChallengeRate(systemClock, checked.challengesPerMinute);
-  const router = orderRouter({
+  const orders = orderRouter({
     path: prefix,
     name,
     show: async (orderId) =>
       seller.noteUnpayable(await seller.call((client, signal) => client.showorder({ orderId }, signal))),
     onProblem: (error) => seller.report('could not look up an order', error),
   });
+  const refunds = withdrawRouter(checked.client, refundPath, (error) => seller.report('could not pay a refund', error));
   function addressOf(buyer: Buyer | undefined): string | undefined {
     if (typeof buyer !== 'object') return buyer;
     if ('socket' in buyer)
@@ -93,7 +116,9 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
     throw new PaywallError('paywall_option', `the buyer of an order: expected ${expected}`);
   }
   return {
-    ...publicRoutes(router, proxies),
+    ...publicRoutes((request) => orders(request) ?? (servedAt && refunds(request)), proxies),
+    refundLink: ({ paymentHash: refundOf, ...terms }) =>
+      seller.call((client, signal) => client.createwithdrawlink({ ...terms, refundOf, servedAt }, signal)),
     async order(terms, buyer) {
       if (!rate.admits(addressOf(buyer), undefined)) throw new TooManyOrdersError();
       const order = await patiently(() => seller.call((client, signal) => client.order(terms, signal)));

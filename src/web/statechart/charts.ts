@@ -18,6 +18,7 @@ const machines: Readonly<Record<ChartName, () => Promise<AnyStateMachine>>> = {
   offer: async () => (await import('../../../machines/offer/offer.machine.ts')).offerMachine,
   request: async () => (await import('../../../machines/offer/request.machine.ts')).requestMachine,
   payout: async () => (await import('../../../machines/offer/payout.machine.ts')).payoutMachine,
+  'withdraw-link': async () => (await import('../../../machines/lnurl/withdraw-link.machine.ts')).withdrawLinkMachine,
   order: async () => (await import('../../../machines/liquidity/order.machine.ts')).orderMachine,
   'jit-sale': async () => (await import('../../../machines/liquidity/jit-sale.machine.ts')).jitSaleMachine,
   peer: async () => (await import('../../../machines/peer/peer.machine.ts')).peerMachine,

@@ -10,6 +10,7 @@ export const chartTitles = {
   offer: 'Offer',
   request: 'Request for an invoice or a payment',
   payout: 'Payout',
+  'withdraw-link': 'Withdraw link',
   order: 'Channel order',
   'jit-sale': 'Just-in-time sale',
   peer: 'Peer',

@@ -83,9 +83,9 @@ export class Budgets {
     if (tokenId !== undefined) this.#require(tokenId, neededMsat, 'the part');
   }
 
-  /** Like `check`, for a payout (BOLT 12 refund). The budget is checked again when we start to send the payout. */
-  checkPayout(tokenId: number, neededMsat: Msat): void {
-    this.#require(tokenId, neededMsat, 'the payout');
+  /** Like `check`, for a payout or a withdraw link. The budget is checked again when each payment begins. */
+  checkPayout(tokenId: number, neededMsat: Msat, what = 'the payout'): void {
+    this.#require(tokenId, neededMsat, what);
   }
 
   /**

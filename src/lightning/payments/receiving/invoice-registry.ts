@@ -55,7 +55,7 @@ export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   readonly onDeleted: (paymentHash: Uint8Array) => void;
   /** Returns the state of our own payment that has this hash or an AMP part with it, even one that has failed or is archived. */
   readonly paymentState: (paymentHash: Uint8Array) => PaymentState | undefined;
-  readonly onReceived: PaymentsListener['received'];
+  readonly onReceived: NonNullable<PaymentsListener['received']>;
   /** Called once all HTLCs of a paid invoice are irrevocably resolved and their resolution is stored on disk. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
   readonly onMoney?: MoneyListener;

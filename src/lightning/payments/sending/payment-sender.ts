@@ -6,7 +6,6 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
 import { Budgets } from '../budgets/budgets.ts';
 import { stillInFlight } from '../errors.ts';
-import { isBolt12 } from '../in-turn-payments.ts';
 import { paymentChange } from '../money-changes.ts';
 import { paymentArchived } from '../storage/archived.ts';
 import { hashKey } from '../storage/invoice-store.ts';
@@ -249,9 +248,10 @@ export class PaymentSender {
   }
 
   #notifyCompleted({ actor: { state, data }, invoice }: LivePayment): void {
-    if (!isBolt12(invoice)) return;
-    if (state === 'succeeded') this.#options.onEnded(data.paymentHash, undefined);
-    if (state === 'failed') this.#options.onEnded(data.paymentHash, data.failure?.message ?? 'the payment failed');
+    if (invoice === undefined) return;
+    if (state === 'succeeded') this.#options.onEnded(data.paymentHash, undefined, invoice);
+    if (state === 'failed')
+      this.#options.onEnded(data.paymentHash, data.failure?.message ?? 'the payment failed', invoice);
   }
 
   #touch(payment: LivePayment): void {

@@ -30,6 +30,7 @@ const positions = {
   sales: 'good',
   offers: 'rowid',
   payouts: 'rowid',
+  withdraw_links: 'rowid',
 } as const;
 
 /**

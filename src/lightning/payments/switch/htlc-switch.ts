@@ -81,7 +81,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   readonly #receiver: IncomingHtlcs;
   /** The most recent turn in which the switch did any work. We use this field to detect the start of a new turn. */
   #turn: Turn | undefined;
-  #listener: PaymentsListener | undefined;
+  readonly #listeners: PaymentsListener[] = [];
 
   constructor(options: HtlcSwitchOptions) {
     this.#options = options;
@@ -97,7 +97,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
     this.payments = new PaymentSender({
       ...common,
       store: stores.payments,
-      onEnded: (paymentHash, problem) => this.#listener?.ended(paymentHash, problem),
+      onEnded: (...end) => this.#listeners.forEach((listener) => listener.ended(...end)),
       onRebalancingFailed: (paymentHash) => this.invoices.withdraw(paymentHash),
     });
     this.#maskedFailures = new MaskedFailures(common);
@@ -107,7 +107,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       store: stores.invoices,
       onSettled: options.onSettled,
       paymentState: (hash) => this.payments.stateOf(hash) ?? stores.payments.stateOfHtlc(hash),
-      onReceived: (paymentHash, beforeMsat, nowMsat) => this.#listener?.received(paymentHash, beforeMsat, nowMsat),
+      onReceived: (...change) => this.#listeners.forEach((listener) => listener.received?.(...change)),
       onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
     });
     this.tips = new Tips({
@@ -216,16 +216,17 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /** Returns the interface that other modules use to work with payments, invoices and forwards within a turn. */
-  inTurnApi(plan: InTurnPayments['plan']): InTurnPayments {
+  inTurnApi(planners: Pick<InTurnPayments, 'plan' | 'planRefund'>): InTurnPayments {
     return {
       command: (work) => this.command(work),
       begin: (work) => this.begin(work),
-      listen: (listener) => void (this.#listener = listener),
+      listen: (listener) => void this.#listeners.push(listener),
       afterCommit: (action) => this.#currentTurn.afterCommit(action),
       dispatch: (event) => this.#currentTurn.dispatch(event),
       held: this.#circuits.held,
       forwardOf: (incoming) => this.#circuits.live.get(htlcKey(incoming))?.actor.data,
-      plan,
+      ...planners,
+      labels: this.#options.labels,
       invoices: this.invoices,
       payments: this.payments,
     };

@@ -38,6 +38,7 @@ export const RECORDS: Readonly<Record<string, Records>> = {
   ...HISTORY,
   payments: { where: 'finished_ms NOT NULL AND token_id IS NULL' },
   payment_parts: { where: 'outcome NOT NULL' },
+  withdraw_payments: { where: "status != 'inFlight'" },
   circuits: { where: 'finished_ms NOT NULL' },
   invoices: { where: "state IN ('paid', 'expired', 'cancelled', 'lost')" },
   purchases: { columns: ['url', 'requests', 'spent_msat', 'left_msat', 'is_closed'] },
