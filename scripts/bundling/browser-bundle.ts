@@ -7,6 +7,7 @@ import { packageVersion } from '../../src/adapters/process/version.ts';
 import { API_METHODS, apiMethodsModule } from './api-methods.ts';
 import { BITCORE_BUILTINS, bitcoreInterpreter } from './bitcore-interpreter.ts';
 import { inlineWasm } from './inline-wasm.ts';
+import { unreachable } from './unreachable.ts';
 import { withZodNamespace } from './zod-namespace.ts';
 
 export interface BrowserBundle {
@@ -65,7 +66,7 @@ export async function browserBundle(entry: string, globalName?: string): Promise
     external: ['node:*'],
     inject: [BITCORE_BUILTINS],
     define: { RUNNEL_VERSION: JSON.stringify(packageVersion()), 'import.meta.url': 'location.href' },
-    plugins: [browserVariants, apiMethods, inlineWasm, zodNamespace, bitcoreInterpreter],
+    plugins: [unreachable, browserVariants, apiMethods, inlineWasm, zodNamespace, bitcoreInterpreter],
     metafile: true,
     logLevel: 'warning',
   });
