@@ -4,11 +4,12 @@ import { allowanceText, renderTokens } from '../../cli/render/tokens.ts';
 import { harmless, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
-function renderNewNwc({ uri, name, can, budget, relays }: Output<'createnwc'>): string {
+function renderNewNwc({ uri, name, can, budget, relays, lightningAddress }: Output<'createnwc'>): string {
   return [
     uri,
     '',
     `The connection ${name} may ${allowanceText({ can, budget })}.`,
+    ...(lightningAddress === undefined ? [] : [`It gives the app the Lightning address ${lightningAddress}.`]),
     'Paste it into the app, or scan its code. Keep it secret: it is not shown again.',
     ...relays.filter(({ connected }) => !connected).map(({ url, problem }) => `${url} does not work now: ${problem}.`),
   ]

@@ -4,6 +4,9 @@ import { ApiError } from '../../api/errors.ts';
 import type { NewToken, TokenStore } from '../../api/tokens/token-store.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import type { Node } from '../../node/node.ts';
+import type { Input } from '../all/contract.ts';
+import type { PublicPortOption } from '../lnurl/public-port.ts';
+import { defaultAddress } from './lud16.ts';
 import type { RelayStatus } from './relay-link.ts';
 import type { NwcService } from './service.ts';
 import { NwcStore, type StoredConnection } from './store.ts';
@@ -23,15 +26,17 @@ export const loadNwcService = (): Promise<{ NwcService: typeof NwcService }> =>
 /** Makes, lists and revokes the connections of wallet apps. The code that serves them loads with the first one. */
 export class NwcConnections {
   readonly #nostr: NostrTransport | undefined;
+  readonly #publicPort: PublicPortOption['publicPort'];
   readonly #tokens: TokenStore;
   readonly #store: NwcStore;
   readonly #node: Node;
   readonly #stopping = new AbortController();
   #service: Promise<NwcService> | undefined;
 
-  constructor(node: Node, nostr: NostrTransport | undefined) {
+  constructor(node: Node, nostr: NostrTransport | undefined, publicPort: PublicPortOption['publicPort']) {
     this.#node = node;
     this.#nostr = nostr;
+    this.#publicPort = publicPort;
     this.#tokens = node.tokens;
     this.#store = new NwcStore(node.options.database);
   }
@@ -42,7 +47,7 @@ export class NwcConnections {
     if (nostr === undefined) return;
     for (const connection of this.#store.connections()) {
       if (this.#isValid(connection) || this.#store.unanswered(connection.tokenId).length > 0)
-        this.#withService(nostr, (service) => service.serve(connection));
+        this.#withService(nostr, (service) => service.serve(connection, this.addressOf(connection)));
     }
   }
 
@@ -53,11 +58,11 @@ export class NwcConnections {
   /** Resolves once an app can use the connection. Rejects with `ApiError` or `TokenError`, and then there is none. */
   async create(
     limits: NewToken,
-    named: readonly string[] | undefined,
+    named: Pick<Input<'createnwc'>, 'relays' | 'lightningAddress'>,
   ): Promise<{ connection: StoredConnection; uri: string }> {
     const nostr = this.#nostr;
     const { randomBytes, signer } = this.#node.options;
-    const relays = [...new Set(named ?? (await nostr?.defaultRelays()))];
+    const relays = [...new Set(named.relays ?? (await nostr?.defaultRelays()))];
     if (nostr === undefined || relays.length === 0) {
       throw new ApiError(
         'invalid',
@@ -79,9 +84,11 @@ export class NwcConnections {
     const clientKey = nostrKeyOf(secret);
     const walletKey = nostrKeyOf(signer.node.walletConnectKey(bytesOf(clientKey)));
     // Nobody learns the token's own secret, so a connection cannot call the HTTP API.
-    const connection = { tokenId: this.#tokens.create(limits, 'nwc').token.id, clientKey, walletKey, relays };
+    const tokenId = this.#tokens.create(limits, 'nwc').token.id;
+    const connection = { tokenId, clientKey, walletKey, relays, lightningAddress: named.lightningAddress ?? null };
+    const address = this.addressOf(connection);
     this.#store.addConnection(connection);
-    await service.serve(connection);
+    await service.serve(connection, address);
     this.#stopping.signal.throwIfAborted();
     // Many apps use only the first relay, so one that works comes first.
     const statuses = service.relaysOf(connection).sort((a, b) => Number(b.connected) - Number(a.connected));
@@ -94,7 +101,8 @@ export class NwcConnections {
       });
     }
     const query = statuses.map(({ url }) => `relay=${encodeURIComponent(url)}`).join('&');
-    return { connection, uri: `nostr+walletconnect://${walletKey}?${query}&secret=${hexOf(secret)}` };
+    const lud16 = address === undefined ? '' : `&lud16=${encodeURIComponent(address)}`;
+    return { connection, uri: `nostr+walletconnect://${walletKey}?${query}&secret=${hexOf(secret)}${lud16}` };
   }
 
   /** Returns the connections that are not revoked, oldest first. */
@@ -114,6 +122,10 @@ export class NwcConnections {
 
   tokenOf({ tokenId }: StoredConnection): Token {
     return this.#tokens.get(tokenId);
+  }
+
+  addressOf(connection: StoredConnection): string | undefined {
+    return connection.lightningAddress ?? defaultAddress(this.#publicPort, this.tokenOf(connection));
   }
 
   async relaysOf(connection: StoredConnection): Promise<RelayStatus[]> {

@@ -6,6 +6,7 @@ import { hash32 } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
 import { integer as wholeNumber, list } from '../../api/setting-values.ts';
 import { pastedWord } from '../../common/input/clean.ts';
+import { lightningAddress } from './lud16.ts';
 
 const MAX_NWC_RELAYS = 4;
 
@@ -28,6 +29,7 @@ const connection = token
   .omit({ topics: true, fullAccess: true })
   .extend({
     walletPubkey: hash32.meta({ description: 'Nostr public key that the node uses for this connection' }),
+    lightningAddress: z.string().optional().meta({ description: 'Lightning address that the app gets as `lud16`' }),
     relays: z.array(
       z.object({
         url: z.string(),
@@ -74,6 +76,10 @@ export const methods = {
           .max(MAX_NWC_RELAYS, { error: `expected at most ${MAX_NWC_RELAYS} relays` })
           .optional()
           .meta({ description: 'Nostr relays, separated by commas (default: the setting nwc.relays)' }),
+        lightningAddress: lightningAddress.optional().meta({
+          description:
+            "Lightning address that the app may put into its user's profile (default: the first of public.names)",
+        }),
       },
     ),
     output: connection.extend({ uri: z.string().meta({ description: 'Connection URI for the app: keep it secret' }) }),
@@ -86,6 +92,7 @@ export const methods = {
         can: '--can <rights>',
         budgetSat: '--budget-sat <sat>',
         relays: '--relay <url>',
+        lightningAddress: '--lightning-address <address>',
         expirySeconds: '--expiry <time>',
       },
       example: 'runnel nwc create phone --budget-sat 10000 --per day',

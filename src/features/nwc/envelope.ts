@@ -36,6 +36,21 @@ export function encryptionOf(event: NostrEvent): Encryption | undefined {
   return ENCRYPTIONS.find((each) => each === named);
 }
 
+/**
+ * Returns the extensions of NIP-47 that a connection has, by their numbers at github.com/nostr-wallet-connect/nwc. NWC-13 is
+ * not among them, since `get_budget` cannot give the date of renewal that it requires.
+ */
+export function extensionsOf(methods: readonly string[], notifications: readonly string[]): string[] {
+  return [
+    notifications.length > 0 && '02',
+    methods.includes('make_hold_invoice') && '03',
+    methods.includes('pay_keysend') && '04',
+    methods.includes('list_transactions') && '05',
+    // Every connection can look up transactions, which carry metadata.
+    '06',
+  ].filter((number) => number !== false);
+}
+
 export class Envelope {
   readonly #secret: Uint8Array;
   readonly #clientKey: string;
@@ -65,6 +80,7 @@ export class Envelope {
     const tags = [
       ['encryption', ENCRYPTIONS.join(' ')],
       ['notifications', notifications.join(' ')],
+      ['extensions', extensionsOf(methods, notifications).join(' ')],
     ];
     return this.#sign(KINDS.info, tags, [...methods, 'notifications'].join(' '));
   }

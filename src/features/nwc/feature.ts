@@ -2,6 +2,7 @@
 import { newTokenOf, tokenView } from '../../api/answers/tokens-api.ts';
 import { feature, type Own } from '../../node/feature.ts';
 import type { Output } from '../all/contract.ts';
+import type { PublicPortOption } from '../lnurl/public-port.ts';
 import { NwcConnections } from './connections.ts';
 import * as contract from './contract.ts';
 import { nwcMigrations, type StoredConnection } from './store.ts';
@@ -16,22 +17,23 @@ export const nwc = feature({
   contract,
   migrations: { nwc: nwcMigrations },
   checksums: { nwc_connections: {}, nwc_requests: {} },
-  create(node, { options: { nostr } }: Own<typeof contract, NwcAdapters>) {
-    const nwc = new NwcConnections(node, nostr && gatedNostr(nostr, node.gate));
+  create(node, { options: { nostr, publicPort } }: Own<typeof contract, NwcAdapters & PublicPortOption>) {
+    const nwc = new NwcConnections(node, nostr && gatedNostr(nostr, node.gate), publicPort);
     const view = async (connection: StoredConnection): Promise<Output<'revokenwc'>> => ({
       ...tokenView(node, nwc.tokenOf(connection)),
       walletPubkey: connection.walletKey,
+      lightningAddress: nwc.addressOf(connection),
       relays: await nwc.relaysOf(connection),
     });
     return {
       afterPeers: () => nwc.start(),
       stop: () => nwc.stop(),
       api: {
-        createnwc: async ({ relays, can, ...limits }) => {
+        createnwc: async ({ relays, lightningAddress, can, ...limits }) => {
           const rights = can ?? (limits.budgetSat === undefined ? ['invoice'] : ['invoice', 'pay']);
           const { connection, uri } = await nwc.create(
             newTokenOf({ ...limits, can: rights }, node.options.clock.now()),
-            relays,
+            { relays, lightningAddress },
           );
           return { ...(await view(connection)), uri };
         },

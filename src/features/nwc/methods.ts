@@ -9,6 +9,7 @@ import { isAllowed, rights, type Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/receiving/invoice-maker.ts';
+import { extensionsOf } from './envelope.ts';
 import { NwcError } from './errors.ts';
 import * as schemas from './params.ts';
 import { invoiceOrder, keysendOrder, type PayOrder } from './paying.ts';
@@ -19,6 +20,8 @@ export interface Call {
   readonly wallet: Wallet;
   readonly token: Token;
   readonly params: unknown;
+  /** The connection's Lightning address. */
+  readonly lud16: string | undefined;
 }
 
 export type Command = { readonly needs: Needs } & (
@@ -74,8 +77,9 @@ export const notificationsOf = (token: Token): string[] => [
 
 const byteLength = (text: string): number => new TextEncoder().encode(text).length;
 
-function getInfo({ wallet: { node }, token }: Call): object {
+function getInfo({ wallet: { node }, token, lud16 }: Call): object {
   const { profile, chainName } = node.options;
+  const [methods, notifications] = [methodsOf(token), notificationsOf(token)];
   return {
     // An invoice shows the node's id anyway. An app that may only pay need not learn it.
     ...(isAllowed(token, ['read', 'invoice']) && {
@@ -86,8 +90,11 @@ function getInfo({ wallet: { node }, token }: Call): object {
     network: NETWORKS[chainName] ?? chainName,
     block_height: node.height,
     block_hash: node.feed.tip?.hash,
-    methods: methodsOf(token),
-    notifications: notificationsOf(token),
+    methods,
+    notifications,
+    extensions: extensionsOf(methods, notifications),
+    // Alby's apps read the address here too.
+    lud16,
   };
 }
 
@@ -96,7 +103,7 @@ function getBalance({ wallet, token }: Call): object {
   return { balance: Number(isAllowed(token, ['read']) ? allMsat : minOf(allMsat, wallet.budgetLeftMsat(token))) };
 }
 
-/** Alby's apps ask for this, which NIP-47 lacks. A budget's period slides, so it has no date of renewal. */
+/** A budget's period slides, so the answer lacks the date of renewal that NWC-13 requires. Alby's apps do without it. */
 function getBudget({ wallet, token }: Call): object {
   if (token.budget === undefined) return {};
   return {

@@ -2,8 +2,8 @@
 import { z } from 'zod';
 import { bolt11, hash32, nodeId } from '../../api/fields.ts';
 
-/** NIP-47, "Metadata": longer metadata is dropped. */
-const MAX_METADATA_LENGTH = 4_096;
+/** NWC-06, "Metadata": longer metadata is dropped. */
+export const MAX_METADATA_LENGTH = 4_096;
 
 /** Apps write null or an empty text for what they leave out. */
 const maybe = <Schema extends z.ZodType>(schema: Schema) =>

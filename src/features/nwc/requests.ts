@@ -35,14 +35,14 @@ export class Requests {
     this.#signal = signal;
   }
 
-  async answer(head: RequestHead, params: unknown): Promise<string | undefined> {
+  async answer(head: RequestHead, params: unknown, lud16: string | undefined): Promise<string | undefined> {
     const wallet = this.#wallet;
     const earlier = wallet.store.request(head.id);
     if (earlier !== undefined) return earlier.response ?? this.conclude(earlier);
     const { method, tokenId } = head;
     const command = commands.get(method);
     if (command === undefined) return responseOf(method, new NwcError('NOT_IMPLEMENTED', 'the node lacks this method'));
-    const call = { wallet, token: wallet.node.tokens.get(tokenId), params: params ?? {} };
+    const call = { wallet, token: wallet.node.tokens.get(tokenId), params: params ?? {}, lud16 };
     let request: StoredRequest = { ...head, paymentHash: null, response: null };
     try {
       if ('pay' in command) {

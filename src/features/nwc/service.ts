@@ -26,6 +26,7 @@ const MAX_WAITING_NOTIFICATIONS = 2_000;
 
 interface Served extends StoredConnection {
   readonly envelope: Envelope;
+  readonly lud16: string | undefined;
 }
 
 /** The wallet service of NIP-47. It takes requests from relays, and gives them answers and notifications. */
@@ -57,11 +58,11 @@ export class NwcService {
   }
 
   /** Resolves when each relay of the connection works or has failed. */
-  async serve(connection: StoredConnection): Promise<void> {
+  async serve(connection: StoredConnection, lud16: string | undefined): Promise<void> {
     const { tokenId, clientKey, walletKey, relays } = connection;
     const { clock } = this.#transport;
     const secret = this.#node.options.signer.node.walletConnectKey(bytesOf(clientKey));
-    const served = { ...connection, envelope: new Envelope(secret, clientKey, clock) };
+    const served = { ...connection, lud16, envelope: new Envelope(secret, clientKey, clock) };
     const token = this.#node.tokens.get(tokenId);
     this.#served.set(tokenId, served);
     // A crash may have kept the last answers from leaving, and payments may have ended since.
@@ -130,13 +131,13 @@ export class NwcService {
     return false;
   }
 
-  async #answer({ tokenId, envelope }: Served, event: NostrEvent): Promise<void> {
+  async #answer({ tokenId, envelope, lud16 }: Served, event: NostrEvent): Promise<void> {
     this.#handled.set(event.id, true);
     const encryption = encryptionOf(event);
     const { data } = schemas.request.safeParse(encryption && envelope.open(event, encryption));
     const method = data?.method ?? '';
     const head = { id: event.id, tokenId, createdAt: event.created_at, method, encryption: encryption ?? 'nip04' };
-    if (data !== undefined) return this.#respond(head, await this.#requests.answer(head, data.params));
+    if (data !== undefined) return this.#respond(head, await this.#requests.answer(head, data.params, lud16));
     const error =
       encryption === undefined
         ? new NwcError('UNSUPPORTED_ENCRYPTION', 'expected the encryption nip44_v2 or nip04')

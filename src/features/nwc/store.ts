@@ -38,6 +38,7 @@ export const nwcMigrations: readonly Migration[] = [
       CREATE INDEX nwc_transactions_by_token ON nwc_transactions (token_id);
     `,
   },
+  { name: 'Lightning addresses', sql: 'ALTER TABLE nwc_connections ADD COLUMN lightning_address TEXT;' },
 ];
 
 /** The token has the name, rights, budget and end of a connection. Both keys are public. */
@@ -46,6 +47,8 @@ export interface StoredConnection {
   readonly clientKey: string;
   readonly walletKey: string;
   readonly relays: readonly string[];
+  /** The address that the owner has named. Without one, the connection follows the node's settings. */
+  readonly lightningAddress: string | null;
 }
 
 export interface RequestHead {
@@ -96,9 +99,10 @@ export class NwcStore {
     return connectionRows.all(this.#database, this.#database.all(sql));
   }
 
-  addConnection({ tokenId, clientKey, walletKey, relays }: StoredConnection): void {
-    const sql = 'INSERT INTO nwc_connections (token_id, client_key, wallet_key, relays) VALUES (?, ?, ?, ?)';
-    this.#database.run(sql, tokenId, clientKey, walletKey, JSON.stringify(relays));
+  addConnection({ tokenId, clientKey, walletKey, relays, lightningAddress }: StoredConnection): void {
+    const sql =
+      'INSERT INTO nwc_connections (token_id, client_key, wallet_key, relays, lightning_address) VALUES (?, ?, ?, ?, ?)';
+    this.#database.run(sql, tokenId, clientKey, walletKey, JSON.stringify(relays), lightningAddress);
   }
 
   request(id: string): StoredRequest | undefined {
@@ -189,7 +193,8 @@ const isNostrKey = (text: string): boolean => isHash(text) && secp256k1.isPublic
 export const connectionRows = new RowReader<Omit<StoredConnection, 'relays'> & { relays: string }, StoredConnection>({
   table: 'nwc_connections',
   key: ['tokenId'],
-  columns: 'token_id AS tokenId, client_key AS clientKey, wallet_key AS walletKey, relays',
+  columns:
+    'token_id AS tokenId, client_key AS clientKey, wallet_key AS walletKey, relays, lightning_address AS lightningAddress',
   formats: { clientKey: isNostrKey, walletKey: isHash },
   decode(row, database) {
     const token = database.get<never>('SELECT * FROM tokens WHERE id = ?', row.tokenId);

@@ -15,6 +15,7 @@ import type { InvoiceRecord, PaymentRecord } from '../../lightning/payments/reco
 import { nodeApi } from '../../node/node-api.ts';
 import type { Node } from '../../node/node.ts';
 import { secondsOf } from './envelope.ts';
+import { MAX_METADATA_LENGTH } from './params.ts';
 import type { NwcStore, TransactionKey } from './store.ts';
 
 type Change = 'pay' | 'keysend' | 'invoice' | 'holdinvoice' | 'settleinvoice' | 'cancelinvoice';
@@ -132,6 +133,7 @@ function incoming(invoice: InvoiceRecord, nowMs: number) {
   } as const;
   const [state, endsAtMs] = states[status];
   const records = customRecords.map(({ type, value }) => ({ type: Number(type), value: hexOf(value) }));
+  const metadata = { tlv_records: records };
   return {
     state,
     // BTCPay asks the buyer for whatever `amount` lacks of the price.
@@ -140,7 +142,7 @@ function incoming(invoice: InvoiceRecord, nowMs: number) {
     expires_at: secondsOf(endsAtMs),
     settled_at: status === 'paid' ? secondsOf(paidAtMs) : undefined,
     settle_deadline: held?.cancelHeight,
-    ...(records.length > 0 && { metadata: { tlv_records: records } }),
+    ...(records.length > 0 && JSON.stringify(metadata).length <= MAX_METADATA_LENGTH && { metadata }),
   };
 }
 

@@ -205,6 +205,7 @@ describe("what BTCPay's plug-in and LNbits demand", () => {
     expect(Object.fromEntries(tags)).toEqual({
       encryption: 'nip44_v2 nip04',
       notifications: 'payment_received hold_invoice_accepted',
+      extensions: '02 03 05 06',
     });
     for (const [chainName, network] of Object.entries({ main: 'mainnet', test: 'testnet', regtest: 'regtest' })) {
       Object.assign(host.simulated('alice').node.options, { chainName });
