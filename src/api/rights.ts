@@ -2,8 +2,11 @@ import { ApiError } from './errors.ts';
 import type { Token } from './tokens/token.ts';
 
 /** The rights that a restricted token can have. The token in the file `api-token` may do all. */
-export const rights = ['read', 'invoice', 'pay', 'refund', 'message'] as const;
+export const rights = ['read', 'invoice', 'pay', 'refund', 'message', 'login'] as const;
 export type Right = (typeof rights)[number];
+
+/** The rights of the token behind a macaroon with full access. lnd's API has no logins. */
+export const macaroonRights: readonly Right[] = rights.filter((right) => right !== 'login');
 
 /** The rights of which a token needs one, or `all` if only the full-access token suffices. */
 export type Needs = 'all' | readonly Right[];

@@ -194,6 +194,7 @@ async function startWith(
       sendWebhook: httpSender({ dialer }),
       tor: onion?.info,
       addresses,
+      lnurlWeb: addresses,
       rates: { ...config.rates, sources: rateSources },
       clock: systemClock,
       signatures: new SignaturePool({

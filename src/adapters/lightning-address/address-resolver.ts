@@ -3,10 +3,12 @@ import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import type { Bip353Name } from '../../../protocols/offer/fields.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { Reader } from '../../../protocols/wire/reader.ts';
+import { readLnurl, requireLnurlKind, type Lnurl } from '../../common/input/lnurl.ts';
 import { isLoopbackHost } from '../../common/input/own-address.ts';
 import { isInvoice, kindOf, wayName, waysIn } from '../../common/input/payment-code.ts';
 import { requiresMore, splitLink } from '../../common/input/payment-link.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Fields, FirstResponse, LnurlWeb, Query } from '../../features/lnurl/client/web.ts';
 import {
   noResolver,
   type Addresses,
@@ -22,7 +24,8 @@ import { nameOf } from './dns/names.ts';
 import { askResolver, type Resolvers } from './dns/resolver-client.ts';
 import { anchorData } from './dns/trust-anchors.ts';
 import { Validator } from './dns/validator.ts';
-import { fetchInvoice, lnurlOf } from './lnurl-pay.ts';
+import { fetchInvoice } from './lnurl-pay.ts';
+import { allowsPlainHttp, callbackOf, callLink, fieldsAt } from './lnurl-request.ts';
 import { hostOf, webUrlOf, type WebOptions } from './web-client.ts';
 
 /** A look-up takes at most this long, with all its questions and requests. A node with Tor gives it more. */
@@ -53,8 +56,11 @@ export function askOf(resolver: Resolvers | undefined, dialer: Dialer, signal: A
   return typeof resolver === 'function' && dialer.isStrict ? notPastTor : askResolver(resolver, dialer, signal);
 }
 
-/** Looks up addresses in the DNS (BIP 353) and on the web (LNURL-pay). It keeps nothing between two look-ups. */
-export class AddressResolver implements Addresses {
+/**
+ * Looks up addresses in the DNS (BIP 353) and on the web (LNURL-pay), and reaches the servers of other LNURLs. It keeps
+ * nothing between two look-ups.
+ */
+export class AddressResolver implements Addresses, LnurlWeb {
   readonly #options: AddressResolverOptions;
   readonly #underWay = new Set<AbortController>();
 
@@ -63,7 +69,7 @@ export class AddressResolver implements Addresses {
   }
 
   async resolve(code: string, wish: AddressRequest, ways = new Ways()): Promise<Resolved> {
-    if (kindOf(code) === 'lnurl') return this.#askServer(lnurlOf(code), wish);
+    if (kindOf(code) === 'lnurl') return this.#askServer(readLnurl(code), wish);
     const isDnsOnly = code.startsWith('₿');
     const [name = '', domain = ''] = code.replace('₿', '').split('@');
     // LUD-16.
@@ -82,9 +88,9 @@ export class AddressResolver implements Addresses {
       throw new AddressError('address_unknown', message);
     }
 
-    const addWeb = (title: string, urlOfWay: () => URL): void => {
+    const addWeb = (title: string, linkOfWay: () => Lnurl): void => {
       if (isDnsOnly) return ways.skip(title, 'with ₿ in front of an address, no web server is asked');
-      const find: Way['find'] = async (lookUpSeconds) => this.#askServer(urlOfWay(), { ...wish, lookUpSeconds }, url);
+      const find: Way['find'] = async (lookUpSeconds) => this.#askServer(linkOfWay(), { ...wish, lookUpSeconds }, url);
       ways.add({ name: title, find });
     };
     for (const each of link === undefined ? [] : codesOfRecord(link, ways)) {
@@ -92,22 +98,34 @@ export class AddressResolver implements Addresses {
       const found: Resolved = isInvoice(each)
         ? { invoice: each, isPublished: true }
         : { offer: each, bip353Name: { name, domain } };
-      if (kindOf(each) === 'lnurl') addWeb(inRecord, () => lnurlOf(each));
+      if (kindOf(each) === 'lnurl') addWeb(inRecord, () => readLnurl(each));
       else ways.add({ name: inRecord, find: async () => found });
     }
-    // A server on this machine may have no certificate (see `publicUrl`).
-    if (this.#isOwnMachine(url)) addWeb('LNURL-pay over HTTP', () => new URL(`http://${domain}${url.pathname}`));
-    addWeb('LNURL-pay', () => url);
+    const linkTo = (to: URL) => (): Lnurl => ({ url: to, kind: 'payLink', isSchemeOpen: false });
+    if (allowsPlainHttp(url, this.#options.privateHosts))
+      addWeb('LNURL-pay over HTTP', linkTo(new URL(`http://${domain}${url.pathname}`)));
+    addWeb('LNURL-pay', linkTo(url));
     return ways.next();
+  }
+
+  async open(link: Lnurl): Promise<FirstResponse> {
+    const { url, fields } = await this.#onWeb(link.url, (web) => callLink(link, {}, web));
+    return {
+      fields,
+      callback: (text) => {
+        const callback = callbackOf(text, url);
+        return (query) => this.#onWeb(url, (web) => fieldsAt(callback, query, web));
+      },
+    };
+  }
+
+  async submit(link: Lnurl, query: Query): Promise<Fields> {
+    return (await this.#onWeb(link.url, (web) => callLink(link, query, { ...web, staysOnHost: true }))).fields;
   }
 
   /** Ends the look-ups that are under way. */
   close(): void {
     for (const lookUp of this.#underWay) lookUp.abort();
-  }
-
-  #isOwnMachine(url: URL): boolean {
-    return isLoopbackHost(url.hostname) && this.#options.privateHosts.includes(hostOf(url));
   }
 
   #recordOf(name: Bip353Name): Promise<string | undefined> {
@@ -118,14 +136,22 @@ export class AddressResolver implements Addresses {
   }
 
   /** Gets an invoice by LNURL-pay. `named` is the URL that the payer has named, which may have led to `url`. */
-  async #askServer(url: URL, wish: AddressRequest, named = url): Promise<Resolved> {
+  async #askServer(link: Lnurl, wish: AddressRequest, named = link.url): Promise<Resolved> {
+    // A request to another kind of link may already sign in or withdraw.
+    requireLnurlKind(link.kind, 'payLink');
+    return this.#onWeb(link.url, (web) => fetchInvoice(link, wish, web), named, wish.lookUpSeconds);
+  }
+
+  /** Runs web requests that begin at `url`, as one look-up. */
+  #onWeb<Found>(url: URL, run: (web: WebOptions) => Promise<Found>, named = url, seconds?: number): Promise<Found> {
     const { resolver, privateHosts, authorities, httpsPort } = this.#options;
-    return this.#lookUp(wish.lookUpSeconds, async (lookUp) => {
-      const isFound = lookUp.dialer.needsTor(url.hostname) || privateHosts.includes(hostOf(url));
+    return this.#lookUp(seconds, async (lookUp) => {
+      const isFound =
+        lookUp.dialer.needsTor(url.hostname) || privateHosts.includes(hostOf(url)) || isLoopbackHost(url.hostname);
       if (resolver === undefined && !isFound) return noResolver();
       // An unknown server or DNS record must not send the node on to one of the owner's private hosts.
       const allowed = privateHosts.includes(hostOf(named)) ? privateHosts : [];
-      return fetchInvoice(url, wish, { privateHosts: allowed, authorities, httpsPort, ...lookUp });
+      return run({ privateHosts: allowed, authorities, httpsPort, ...lookUp });
     });
   }
 

@@ -1,31 +1,19 @@
 /** Gets an invoice from a web server by LNURL-pay (LUD-06). */
-import { bech32 } from '@scure/base';
 import { z } from 'zod';
-import { harmless } from '../../../protocols/harmless-text.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { InvoiceError } from '../../../protocols/invoice/errors.ts';
 import type { Invoice } from '../../../protocols/invoice/invoice.ts';
 import { toMsat, toSatCeil, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { bolt11 } from '../../api/fields.ts';
 import { formatMsat } from '../../common/amounts.ts';
+import { kindOfTag, requireLnurlKind, type Lnurl } from '../../common/input/lnurl.ts';
 import type { FetchedInvoice, AddressRequest } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
-import { getJson, urlOf, webUrlOf, type WebOptions } from './web-client.ts';
+import { callbackOf, callLink, fieldsAt } from './lnurl-request.ts';
+import type { WebOptions } from './web-client.ts';
 
 /** LUD-10 allows a ciphertext of 4 kB. */
 const MAX_ACTION_LENGTH = 8_192;
-
-/** Returns the URL in `lnurl1…` (LUD-01) or `lnurlp://…` (LUD-17). */
-export function lnurlOf(code: string): URL {
-  if (code.startsWith('lnurlp:')) return webUrlOf(code.replace(/^lnurlp:\/*/, ''));
-  const words = bech32.decodeUnsafe(code, false)?.words;
-  const bytes = words && bech32.fromWordsUnsafe(words);
-  if (!bytes) throw new AddressError('address_unusable', 'the LNURL is cut off or mistyped: its checksum is wrong');
-  const url = urlOf(Buffer.from(bytes).toString());
-  // A request to such a URL may already log in or withdraw.
-  if ((url.searchParams.get('tag') ?? 'payRequest') !== 'payRequest') throw notForPaying();
-  return url;
-}
 
 /** Some servers write their numbers as text. */
 const number = z
@@ -51,13 +39,13 @@ const terms = z.object({
  * which proves nothing, since the same server gives both.
  */
 export async function fetchInvoice(
-  url: URL,
+  link: Lnurl,
   { amountMsat, payerNote = '' }: AddressRequest,
   web: WebOptions,
 ): Promise<FetchedInvoice> {
+  const { url, fields: first } = await callLink(link, {}, web);
   const { host } = url;
-  const first = await answerOf(url, web);
-  if (typeof first['tag'] === 'string' && first['tag'] !== 'payRequest') throw notForPaying();
+  if (typeof first['tag'] === 'string') requireLnurlKind(kindOfTag(first['tag']), 'payLink');
   const { data } = terms.safeParse(first);
   if (data === undefined || first['tag'] === undefined || data.minSendable > data.maxSendable) {
     throw badAnswer(host, 'is not an LNURL-pay response');
@@ -74,10 +62,8 @@ export async function fetchInvoice(
     throw new AddressError('address_refused', `${host} accepts ${allowed}`);
   }
 
-  const callback = urlOf(data.callback, URL.canParse(data.callback) ? url : undefined);
-  const comment = payerNote === '' ? '' : `&comment=${encodeURIComponent(Buffer.from(payerNote).toString())}`;
-  callback.search += `${callback.search === '' ? '' : '&'}amount=${amountMsat}${comment}`;
-  const second = await answerOf(callback, web);
+  const query = { amount: String(amountMsat), ...(payerNote !== '' && { comment: payerNote }) };
+  const second = await fieldsAt(callbackOf(data.callback, url), query, web);
   const { text, invoice } = invoiceOf(host, second['pr']);
   if (invoice.amountMsat !== amountMsat) throw otherAmount(host, amountMsat, invoice.amountMsat);
   return { invoice: text, successAction: actionOf(host, second['successAction']) };
@@ -95,14 +81,6 @@ function actionOf(host: string, given: unknown): string | undefined {
     if (!(error instanceof RangeError)) throw error;
   }
   throw badAnswer(host, `has a success message that is longer than ${MAX_ACTION_LENGTH} characters`);
-}
-
-async function answerOf(url: URL, web: WebOptions): Promise<Record<string, unknown>> {
-  const { data } = z.record(z.string(), z.unknown()).safeParse(await getJson(url, web));
-  if (data === undefined) throw badAnswer(url.host, 'is not an LNURL-pay response');
-  if (data['status'] !== 'ERROR') return data;
-  const reason = typeof data['reason'] === 'string' ? harmless(data['reason'].slice(0, 200)) : '';
-  throw new AddressError('address_refused', `${url.host} refuses, and says: "${reason}"`);
 }
 
 function invoiceOf(host: string, given: unknown): { text: string; invoice: Invoice } {
@@ -129,6 +107,3 @@ function otherAmount(host: string, askedMsat: Msat, gotMsat: Msat | undefined): 
 
 const badAnswer = (host: string, fault: string): AddressError =>
   new AddressError('address_bad_answer', `the answer of ${host} ${fault}`);
-
-const notForPaying = (): AddressError =>
-  new AddressError('address_unusable', 'this LNURL is not for paying: open it in a wallet that supports it');

@@ -23,6 +23,8 @@ export interface WebOptions extends Pick<HttpOptions, 'dialer' | 'signal' | 'aut
   readonly ask: Ask;
   /** These hosts may have any IP address. */
   readonly privateHosts: readonly string[];
+  /** Refuses a redirect to another host. */
+  readonly staysOnHost?: boolean;
 }
 
 /** Returns the JSON at a URL, whatever the status is (LUD-01). Each redirect is checked as the first URL was. */
@@ -39,6 +41,8 @@ export async function getJson(start: URL, options: WebOptions): Promise<unknown>
       }
     }
     url = urlOf(location, url);
+    if (options.staysOnHost === true && hostOf(url) !== hostOf(start))
+      throw new AddressError('address_bad_answer', `${start.host} redirects to another host, ${url.host}`);
   }
   throw new AddressError('address_bad_answer', `${start.host} redirects more than ${MAX_REDIRECTS} times`);
 }

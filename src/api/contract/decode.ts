@@ -1,5 +1,6 @@
 /** This method shows what an invoice, an offer or another code says. */
 import { z } from 'zod';
+import { lnurlKinds, loginActions } from '../../common/input/lnurl.ts';
 import {
   code,
   count,
@@ -103,28 +104,43 @@ const decodedBolt12 = z
   })
   .meta({ id: 'DecodedBolt12' });
 
-const decoded = z.union([decodedInvoice, decodedBolt12]);
+const decodedLnurl = z
+  .object({
+    kind: z
+      .enum([...lnurlKinds, 'lnurl'])
+      .meta({ description: '`lnurl` if only the server knows what the link is for' }),
+    host: z.string().meta({ description: "The link's server, in punycode" }),
+    action: z.enum(loginActions).optional().meta({ description: 'Purpose of a login link, if it names one' }),
+    advice: z.string().meta({ description: 'What the link is, and which command takes it' }),
+  })
+  .meta({ id: 'DecodedLnurl' });
+
+const decoded = z.union([decodedInvoice, decodedBolt12, decodedLnurl]);
 
 export type DecodedInvoice = z.output<typeof decodedInvoice>;
 export type DecodedBolt12 = z.output<typeof decodedBolt12>;
+export type DecodedLnurl = z.output<typeof decodedLnurl>;
 /** `decode` answers with one of these, and `kind` says which. */
-export type Decoded = DecodedInvoice | DecodedBolt12;
+export type Decoded = DecodedInvoice | DecodedBolt12 | DecodedLnurl;
 
 const exampleHint = { feeBaseMsat: '1000', feeProportionalMillionths: 100, cltvExpiryDelta: 40 };
 
 export const decodeMethods = {
   decode: method({
-    summary: 'Decode an invoice or an offer, or verify a payer proof',
+    summary: 'Decode an invoice, an offer or an LNURL, or verify a payer proof',
     description:
       'Decodes BOLT 11 invoices and these BOLT 12 codes: offers (lno1…), invoice requests and refunds (lnr1…), ' +
-      'invoices (lni1…) and payer proofs (lnp1…). Signatures are verified. The node pays nothing and contacts no ' +
-      'other node.',
+      'invoices (lni1…) and payer proofs (lnp1…). Signatures are verified. Of an LNURL, it shows what the text ' +
+      'says, and names the command that takes it. The node pays nothing and contacts nobody.',
     http: { method: 'GET', path: '/v1/decode' },
     needs: ['read', 'invoice', 'pay', 'refund'],
     input: z.strictObject({
       // The code is part of the URL, and Node.js reads 16 kB of a request's head.
-      invoice: code(['bolt11', 'bolt12Invoice', 'offer', 'request', 'proof'], 14_000).meta({
-        description: 'Invoice, offer, invoice request or payer proof',
+      invoice: code(
+        ['bolt11', 'bolt12Invoice', 'offer', 'request', 'proof', 'lnurl', 'withdrawLink', 'loginLink'],
+        14_000,
+      ).meta({
+        description: 'Invoice, offer, invoice request, payer proof or LNURL',
       }),
     }),
     // Programs that decode invoices of BOLT 11 rely on that type. One that passes other codes takes it as `Decoded`.

@@ -84,10 +84,11 @@ export const tokensMethods = {
   createtoken: method({
     summary: 'Create a restricted token, for a program that should not have full access',
     description:
-      'There are five permissions. `read` gives read-only access to everything except mail. `invoice` creates ' +
+      'There are six permissions. `read` gives read-only access to everything except mail. `invoice` creates ' +
       "invoices and shows their status. `pay` makes payments within a budget, and shows the token's own payments. " +
       '`refund` refunds invoices that the same token created, up to the amount paid. `message` sends and reads mail ' +
-      "in the token's topics. The token is shown only once, since the node stores only its hash.\n\n" +
+      "in the token's topics. `login` signs in at any service with the node's key for it. The token is shown only " +
+      'once, since the node stores only its hash.\n\n' +
       'A payment in flight counts against the budget with its full fee limit. The unused part is released when the ' +
       'payment completes. The period is a rolling window: with `--per day`, a payment counts for 24 hours after it ' +
       'completes.',
@@ -101,7 +102,7 @@ export const tokensMethods = {
         can: z
           .array(z.enum(rights))
           .min(1)
-          .meta({ description: 'Permissions, separated by commas: read, invoice, pay, refund, message' }),
+          .meta({ description: 'Permissions, separated by commas: read, invoice, pay, refund, message, login' }),
         budgetSat: sat
           .optional()
           .meta({ description: 'Maximum that the token may spend in the period, fees included; needed with `pay`' }),

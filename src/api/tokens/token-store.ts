@@ -6,7 +6,7 @@ import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import { oneOf, RowReader } from '../../common/storage/row-reader.ts';
 import { periodsMs, type Period } from '../../lightning/payments/budgets/budget.ts';
-import { rights, type Right } from '../rights.ts';
+import { macaroonRights, rights, type Right } from '../rights.ts';
 import type { Token, TokenLimits } from './token.ts';
 
 /**
@@ -237,7 +237,9 @@ function fromRow(row: TokenRow): Token {
   return {
     id: row.id,
     name: row.name,
-    ...(row.can === FULL_ACCESS ? { can: rights, hasFullAccess: true } : { can: row.can.split(',') as Right[] }),
+    ...(row.can === FULL_ACCESS
+      ? { can: macaroonRights, hasFullAccess: true }
+      : { can: row.can.split(',') as Right[] }),
     budget: amountMsat === null || per === null ? undefined : { amountMsat, per },
     ...(row.topics !== null && { topics: row.topics.split(',') }),
     createdAtMs: row.created_ms,

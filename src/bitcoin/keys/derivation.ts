@@ -1,11 +1,15 @@
+import { fromString } from 'uint8arrays/from-string';
+import { hmacSha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { ExtendedKey } from './extended-key.ts';
 
 /**
- * Derives every key from the seed (BIP32). All steps are hardened except the last two of an address.
+ * Derives every key from the seed (BIP32). The steps with an apostrophe are hardened.
  *
  *     m/84'/coin'/0'/chain/index     on-chain addresses (BIP84; chain 0 receives, 1 is change)
  *     m/86'/coin'/0'/chain/index     Taproot addresses (BIP86)
+ *     m/138'/0                       the key that hashes the domain of a login link (LUD-05)
+ *     m/138'/a/b/c/d                 the login key for a domain, a to d as `loginPath` gives them
  *     m/9735'/coin'/0'               the node key
  *     m/9735'/coin'/1'/channel'/k'   a channel's keys, k as in CHANNEL_KEYS (BOLT 3, "Key Derivation")
  *     m/9735'/coin'/2'               the key that encrypts backups of the channels
@@ -17,9 +21,10 @@ import { ExtendedKey } from './extended-key.ts';
  *     m/9735'/coin'/13'              the key by which a node recognizes its validating signer
  *
  * 9735 is the port that IANA gave Lightning; coin is 0 on mainnet and 1 elsewhere (SLIP-44). These paths must never
- * change: the funds of existing channels depend on them.
+ * change: the funds of existing channels depend on them, and so do the accounts at services.
  */
 const LIGHTNING_PURPOSE = 9735;
+const LOGIN_PURPOSE = 138;
 const NODE_BRANCH = 0;
 const CHANNEL_BRANCH = 1;
 const BACKUP_BRANCH = 2;
@@ -59,6 +64,8 @@ export interface KeyTree {
   onionServiceKey(): Uint8Array;
   /** Returns the static key of a validating signer in BOLT 8's handshake. */
   signerKey(): Uint8Array;
+  /** Returns the secret key with which the node signs in at a domain. It is the same on every network. */
+  loginKey(domain: string): Uint8Array;
   /** The base secret for deriving the keys of offers and invoice requests. */
   readonly offerSecret: Uint8Array;
   /** The base secret for deriving the payee keys of incoming stream channels. */
@@ -77,6 +84,15 @@ export interface KeyTree {
   channelSecrets(channelIndex: number): ChannelSecrets;
 }
 
+/**
+ * Returns the last four steps of a domain's login key (LUD-05). They are raw BIP32 indexes, as in that LUD's example
+ * code, so about half of them are hardened. A wallet that hardens all of them, or none, derives another key.
+ */
+export function loginPath(hashingKey: Uint8Array, domain: string): number[] {
+  const digest = new DataView(Uint8Array.from(hmacSha256(hashingKey, fromString(domain))).buffer);
+  return [0, 4, 8, 12].map((offset) => digest.getUint32(offset));
+}
+
 /** Derives the key tree from a 64-byte BIP39 seed. */
 export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   const coin = isMainnet ? 0 : 1;
@@ -90,6 +106,10 @@ export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
     backupKey: lightning.hardened(BACKUP_BRANCH).secretKey,
     onionServiceKey: () => lightning.hardened(ONION_SERVICE_BRANCH).secretKey,
     signerKey: () => lightning.hardened(SIGNER_BRANCH).secretKey,
+    loginKey(domain) {
+      const logins = master.hardened(LOGIN_PURPOSE);
+      return loginPath(logins.child(0).secretKey, domain).reduce((key, index) => key.at(index), logins).secretKey;
+    },
     offerSecret: lightning.hardened(OFFER_BRANCH).secretKey,
     streamPayeeKey: streams.hardened(STREAM_KEYS.payee).secretKey,
     streamRefundPath(channelIndex) {

@@ -45,6 +45,11 @@ export class ExtendedKey {
     return this.#derive(Uint8Array.of(0, ...this.secretKey), HARDENED + checkedIndex(index));
   }
 
+  /** Derives the child key at a raw BIP32 index, from 0 to 2^32-1. Those from 2^31 on are hardened. */
+  at(index: number): ExtendedKey {
+    return index < HARDENED ? this.child(index) : this.hardened(index - HARDENED);
+  }
+
   get publicHalf(): ExtendedPublicKey {
     return new ExtendedPublicKey(this.#point, this.#chainCode);
   }

@@ -27,6 +27,8 @@ export interface Signer {
   readonly log: BackupCipher;
   readonly streams: StreamSigner;
   readonly offers: OfferSigner;
+  /** Signs the 32-byte challenge of a login link with the key for its domain (LUD-04). That key has no other use. */
+  signLogin(domain: string, challenge: Uint8Array): { readonly signature: Uint8Array; readonly publicKey: Uint8Array };
   /**
    * Derives a channel's keys. This takes a few milliseconds, so callers should cache the result. `channelIndex` is an
    * integer from 0 to 2^31-1, and must never be reused for another channel.

@@ -35,6 +35,10 @@ export function createSigner(seed: Uint8Array, network: string, nodeKey?: Uint8A
     ...hotSigner(tree),
     onchain: onchainSigner(tree),
     streams: streamSigner(tree),
+    signLogin(domain, challenge) {
+      const key = tree.loginKey(domain);
+      return { signature: secp256k1.sign(challenge, key), publicKey: secp256k1.publicKey(key) };
+    },
     channel: (channelIndex) => new SeedChannelSigner(channelIndex, tree.channelSecrets(channelIndex)),
   };
 }

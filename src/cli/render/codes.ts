@@ -1,14 +1,20 @@
 /** Renders what invoices, offers and payer proofs say. */
 import { bytesOf } from '../../../protocols/hex.ts';
 import { requiresFeature } from '../../../protocols/wire/features.ts';
-import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../api/contract/decode.ts';
+import type { Decoded, DecodedBolt12, DecodedInvoice, DecodedLnurl } from '../../api/contract/decode.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice, priceOfMinorUnits } from '../../common/currencies.ts';
+import { LOGIN_ACTIONS } from '../../common/input/lnurl.ts';
 import { list, paragraph, time } from '../../common/text.ts';
 import { anyOr } from './payments.ts';
 
-export const renderCode = (decoded: Decoded): string =>
-  'routeHints' in decoded ? renderBolt11(decoded) : renderBolt12(decoded);
+export function renderCode(decoded: Decoded): string {
+  if ('routeHints' in decoded) return renderBolt11(decoded);
+  return 'host' in decoded ? renderLnurl(decoded) : renderBolt12(decoded);
+}
+
+const renderLnurl = ({ advice, host, action }: DecodedLnurl): string =>
+  list({ kind: advice, server: host, action: action && LOGIN_ACTIONS[action] });
 
 const hopText = (hop: DecodedInvoice['routeHints'][number][number]): string =>
   `${hop.nodeId} over ${hop.shortChannelId} (${formatMsat(hop.feeBaseMsat)} + ${hop.feeProportionalMillionths} ppm, ` +

@@ -6,8 +6,9 @@ import { decode } from '../../../protocols/wire/codec.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { rawTlvStream } from '../../../protocols/wire/tlv.ts';
 import { MAX_WAYS } from '../every-way.ts';
-import { pastedWord, withoutInvisible } from './clean.ts';
+import { pastedWord, trimmed, withoutInvisible } from './clean.ts';
 import { invoiceIn, wholeInvoicesIn } from './invoice-text.ts';
+import { textInLnurl, useOfLnurl } from './lnurl.ts';
 import { requiresMore, splitLink, type PaymentLink } from './payment-link.ts';
 
 /** Each kind has a form once it is cleaned, a name, and a verb that takes it. */
@@ -35,7 +36,22 @@ const KINDS = {
     name: 'a Lightning address (name@domain)',
     advice: '`runnel pay` pays it',
   },
-  lnurl: { form: /^(?:lnurl1[a-z0-9]+|lnurlp:\/\/\S+)$/, name: 'an LNURL', advice: '`runnel pay` pays it' },
+  // Only `readLnurl` and the server can tell more about `lnurl1…`.
+  lnurl: {
+    form: /^(?:lnurl1[a-z0-9]+|lnurlp:\/\/\S+)$/,
+    name: 'an LNURL',
+    advice: '`runnel decode` names the command that takes it',
+  },
+  withdrawLink: {
+    form: /^lnurlw:\/\/\S+$/,
+    name: 'a withdraw link (lnurlw://…)',
+    advice: '`runnel claim` collects its money',
+  },
+  loginLink: {
+    form: /^keyauth:\/\/\S+$/,
+    name: 'a login link (keyauth://…)',
+    advice: '`runnel login` signs in with it',
+  },
 } as const;
 
 export type CodeKind = keyof typeof KINDS;
@@ -53,7 +69,9 @@ export function codeIn(text: string, wanted: readonly CodeKind[]): string {
   const word = pastedWord(text).replace(/^lightning:(?:\/\/)?/i, '');
   const address = word.replace(/^(?:(₿)|⚡\ufe0f?)\s*/u, '$1').replace(/\.$/, '');
   if (/^₿?[!-~]+$/.test(address) && kindOf(address.toLowerCase()) === 'address') return address.toLowerCase();
-  if (/^lnurlp:/i.test(word)) return `lnurlp${word.slice(6)}`;
+  // The path of a link of LUD-17 keeps its case. Some sites put such a scheme before `lnurl1…`.
+  const [, scheme, rest] = /^(lnurl[pw]|keyauth):(?!\/*lnurl1[0-9a-z]+$)(.*)$/is.exec(word) ?? [];
+  if (scheme !== undefined && rest !== undefined) return `${scheme.toLowerCase()}:${withoutLineBreaks(rest)}`;
   const link = splitLink(word);
   const found = codesIn(text, link);
   const kind = wanted.find((each) => found.some((code) => kindOf(code) === each)) ?? kindOf(found[0] ?? '');
@@ -110,10 +128,21 @@ export const firstWayOf = (request: string): string => waysIn(request)?.codes[0]
 /** Tells whether a text that `requestIn` has cleaned may lead to more than one invoice. */
 export const mayHaveWays = (request: string): boolean => request.startsWith('bitcoin:') || request.includes('@');
 
+const withoutLineBreaks = (text: string): string =>
+  text
+    .split(/[\r\n]/)
+    .map((line) => trimmed(line, '>'))
+    .join('');
+
+const LNURL = /(?<![0-9a-z])lnurl1[0-9a-z]+(?:[\s>]+(?!ln[a-z]{1,4}1)[0-9a-z]+){0,64}/g;
+
+/** An LNURL may be broken into lines, and words may follow it. Its checksum tells where it ends. */
 const lnurlsIn = (text: string): string[] =>
-  withoutInvisible(text)
-    .toLowerCase()
-    .match(/(?<![0-9a-z])lnurl1[0-9a-z]+/g) ?? [];
+  (withoutInvisible(text).toLowerCase().match(LNURL) ?? []).map((run) => {
+    const words = run.split(/[\s>]+/);
+    const count = words.findIndex((_, last) => textInLnurl(words.slice(0, last + 1).join('')) !== undefined) + 1;
+    return words.slice(0, count || 1).join('');
+  });
 
 /** The code goes on in the next word, unless a blank line or another code comes first. */
 const BOLT12 = /(?<![0-9a-z])ln[oirp]1[0-9a-z]+(?:[ \t]*[ \t\n][ \t>]*(?!ln[a-z]{1,4}1)[0-9a-z]+)*/g;
@@ -146,7 +175,7 @@ function hasWholeRecords(code: string): boolean {
 }
 
 const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
-  [/^(?:lnurl[a-z]|keyauth):/i, 'an LNURL that is not for paying: open it in a wallet that supports it'],
+  [/^lnurl(?![pw])[a-z]:/i, useOfLnurl('otherLink')],
   [/^mail1[0-9a-z]{28}/i, 'a mail address, which cannot receive payments: `runnel message` writes to it'],
   [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
   [

@@ -8,7 +8,7 @@ import { toString } from 'uint8arrays';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { decodeMacaroon, isMacaroonOf } from '../../../protocols/http402/macaroon.ts';
-import { rights, type Right } from '../../api/rights.ts';
+import { macaroonRights, type Right } from '../../api/rights.ts';
 import type { NewToken } from '../../api/tokens/token-store.ts';
 import type { Token } from '../../api/tokens/token.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
@@ -28,6 +28,7 @@ const PERMISSIONS_OF: Readonly<Record<Right, readonly Permission[]>> = {
   pay: ['offchain:read', 'offchain:write', 'info:read'],
   refund: [],
   message: [],
+  login: [],
 };
 
 const permissionsOf = (token: Token): readonly Permission[] =>
@@ -69,8 +70,9 @@ export class Macaroons {
   /** Returns the token behind one of lnd's macaroon files, or behind a root key id. Makes it if it does not exist. */
   standingToken(kind: 'admin' | 'readonly' | 'invoice' | `key-${bigint}`): Token {
     const { tokens } = this.#node;
-    const can = kind === 'readonly' ? (['read'] as const) : kind === 'invoice' ? (['invoice'] as const) : rights;
-    const hasFullAccess = can === rights;
+    const can =
+      kind === 'readonly' ? (['read'] as const) : kind === 'invoice' ? (['invoice'] as const) : macaroonRights;
+    const hasFullAccess = can === macaroonRights;
     const wanted: NewToken = { name: `lnd-${kind}`, can, hasFullAccess, budget: undefined, expiresAtMs: undefined };
     const found = tokens.list().find(({ name }) => name === wanted.name);
     if (found === undefined) return tokens.create(wanted).token;

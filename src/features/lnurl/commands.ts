@@ -1,5 +1,7 @@
 /** The commands for withdraw links and login links. */
 import { commands } from '../../cli/command.ts';
+import { claim } from './commands/claim.ts';
+import { login } from './commands/login.ts';
 import { renderNewWithdrawLink, renderWithdrawLink, renderWithdrawLinks } from './commands/withdraw-links.ts';
 
 export const lnurl = commands({
@@ -9,5 +11,7 @@ export const lnurl = commands({
     createwithdrawlink: { text: renderNewWithdrawLink, showsQr: true },
     withdrawlinks: { text: renderWithdrawLinks },
     revokewithdrawlink: { text: renderWithdrawLink },
+    claim,
+    login,
   },
 });

@@ -1,5 +1,7 @@
 /** Zaps, withdraw links and login links: the uses of LNURL beyond paying an address. */
 import { feature, type Own } from '../../node/feature.ts';
+import { clientApi } from './client/api.ts';
+import type { LnurlWebOption } from './client/web.ts';
 import * as contract from './contract.ts';
 import type { PublicPortOption } from './public-port.ts';
 import { withdrawApi } from './withdraw/api.ts';
@@ -10,10 +12,10 @@ export const lnurl = feature({
   contract,
   migrations: { 'withdraw links': withdrawMigrations },
   checksums: { withdraw_links: {}, withdraw_payments: { where: "$.status = 'inFlight'" } },
-  create(node, { options }: Own<typeof contract, PublicPortOption>) {
+  create(node, { options }: Own<typeof contract, PublicPortOption & LnurlWebOption>) {
     const links = new WithdrawLinks(node);
     return {
-      api: { ...withdrawApi(node, links, options.publicPort?.url) },
+      api: { ...withdrawApi(node, links, options.publicPort?.url), ...clientApi(node, options) },
       turn: links,
       databaseIsStale: () => links.stopOlder(),
       stop: () => links.stop(),

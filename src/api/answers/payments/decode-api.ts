@@ -1,3 +1,4 @@
+import { RunnelError } from '../../../../protocols/errors.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { witnessAddress } from '../../../../protocols/invoice/fallback.ts';
@@ -10,11 +11,13 @@ import { readPayerProof } from '../../../../protocols/offer/payer-proof.ts';
 import { isPast, MAINNET, toMs } from '../../../../protocols/offer/rules.ts';
 import type { BlindedPath, BlindedPayInfo } from '../../../../protocols/onion/blinded-path.ts';
 import { networkOf } from '../../../bitcoin/chain/chain-hashes.ts';
+import { loginRequestOf, readLnurl, useOfLnurl } from '../../../common/input/lnurl.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
 import type { NodeApi } from '../../contract.ts';
-import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../contract/decode.ts';
+import type { Decoded, DecodedBolt12, DecodedInvoice, DecodedLnurl } from '../../contract/decode.ts';
+import { invalidRequest } from '../../errors.ts';
 import { defined } from './payment-views.ts';
 
 type Fields = ValuesOf<typeof INVOICE_FIELDS>;
@@ -30,10 +33,25 @@ export interface DecodeApiParts {
 
 /** The API's method that reads codes. */
 export function decodeApi(node: DecodeApiParts): Pick<NodeApi, 'decode'> {
-  const read = (text: string): Decoded =>
-    kindOf(text) === 'bolt11' ? bolt11View(node.payments.decode(text)) : decodeBolt12(text, node.options.clock.now());
+  const read = (text: string): Decoded => {
+    const kind = kindOf(text);
+    if (kind === 'bolt11') return bolt11View(node.payments.decode(text));
+    if (kind === 'lnurl' || kind === 'withdrawLink' || kind === 'loginLink') return lnurlView(text);
+    return decodeBolt12(text, node.options.clock.now());
+  };
   // The contract says why the method's type is that of BOLT 11.
   return { decode: async ({ invoice }) => read(invoice) as DecodedInvoice };
+}
+
+/** The link's path and query are left out, since they are its secret. */
+function lnurlView(text: string): DecodedLnurl {
+  try {
+    const link = readLnurl(text);
+    const action = link.kind === 'loginLink' ? loginRequestOf(link).action : undefined;
+    return { kind: link.kind ?? 'lnurl', host: link.url.host, ...defined({ action }), advice: useOfLnurl(link.kind) };
+  } catch (error) {
+    throw error instanceof RunnelError ? invalidRequest([{ field: 'invoice', message: error.message }]) : error;
+  }
 }
 
 function decodeBolt12(text: string, nowMs: number): DecodedBolt12 {

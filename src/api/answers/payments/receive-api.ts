@@ -84,7 +84,7 @@ function inBitcoin(amountMsat: Msat): string {
 }
 
 /** Keeps two digits, so that payers who are told the limit do not see each payment that the node gets. */
-function roundedDown(amountMsat: Msat): Msat {
+export function roundedDown(amountMsat: Msat): Msat {
   const unit = 10n ** BigInt(Math.max(0, amountMsat.toString().length - 2));
   return amountMsat - (amountMsat % unit);
 }

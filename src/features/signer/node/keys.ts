@@ -83,6 +83,7 @@ export class RemoteKeys {
         refundKeyOrigin: noStreams,
         signRefund: noStreams,
       },
+      signLogin: refuse('login links'),
       channel: (channelIndex) => this.#channel(channelIndex),
     };
   }

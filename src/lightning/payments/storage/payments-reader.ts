@@ -114,9 +114,15 @@ export class PaymentsReader {
 
   /** Returns an invoice, or throws a `PaymentError` with the code `invoice_unknown`. */
   getInvoice(paymentHash: Uint8Array): InvoiceRecord {
-    const invoice = this.stores.invoices.get(paymentHash);
-    if (invoice !== undefined) return this.completeInvoice(invoiceRecord(invoice));
+    const invoice = this.findInvoice(paymentHash);
+    if (invoice !== undefined) return invoice;
     throw missing(this.archived, ['invoice'], paymentHash);
+  }
+
+  /** Returns undefined for an invoice that is unknown or archived. */
+  findInvoice(paymentHash: Uint8Array): InvoiceRecord | undefined {
+    const invoice = this.stores.invoices.get(paymentHash);
+    return invoice && this.completeInvoice(invoiceRecord(invoice));
   }
 
   /** Returns the receipt of an AMP payment, or throws a `PaymentError` with the code `invoice_unknown`. */

@@ -245,7 +245,7 @@ it.each<[string, unknown, string]>([
 it.each<[string, Answer, string]>([
   ['a withdrawal', () => ({ ...TERMS, tag: 'withdrawRequest' }), 'not for paying'],
   ['no limits', () => ({ ...TERMS, maxSendable: null }), 'not an LNURL-pay response'],
-  ['a list', () => [], 'not an LNURL-pay response'],
+  ['a list', () => [], 'not an LNURL response'],
   [
     'a page that is not found',
     (_, response) => void response.writeHead(404).end('<html>'),

@@ -54,7 +54,7 @@ it.each([
 it.each([
   ['lnr1qqqq', 'got an invoice request (lnr1…): its issuer wants to pay you, and `runnel sendinvoice`'],
   ['LNP1QQQQ', 'got a payer proof (lnp1…): it proves a completed payment, and `runnel decode`'],
-  ['lnurlw://example.com/w', 'got an LNURL that is not for paying'],
+  ['lnurlw://example.com/w', 'got a withdraw link (lnurlw://…): `runnel claim`'],
   ['аlice@example.com', 'got an invalid Lightning address'],
   ['\u212aim@example.com', 'got an invalid Lightning address'],
   ['alice@home', 'got an invalid Lightning address'],

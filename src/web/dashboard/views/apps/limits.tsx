@@ -22,6 +22,7 @@ const RIGHTS: Readonly<Record<Right, string>> = {
   pay: 'spend within a budget',
   refund: 'refund the invoices that it created',
   message: 'send and read mail',
+  login: 'sign in at services as this node',
 };
 
 const PERIODS: Readonly<Record<Budget['per'], string>> = {
@@ -39,6 +40,7 @@ export function LimitFields({ rights }: { readonly rights: readonly Right[] }) {
     pay: useSignal(false),
     refund: useSignal(false),
     message: useSignal(false),
+    login: useSignal(false),
   };
   return (
     <>

@@ -6,7 +6,7 @@ import { Copyable } from '../../ui/code.tsx';
 import { Listing, pageOf } from '../payments/listing.tsx';
 import { LimitCells, LimitFields, LIMITS_HEAD, limitsOf, REFRESH_MS, Revoke, ShownOnce } from './limits.tsx';
 
-const RIGHTS = ['invoice', 'read', 'pay', 'refund', 'message'] as const;
+const RIGHTS = ['invoice', 'read', 'pay', 'refund', 'message', 'login'] as const;
 
 export function Tokens() {
   const client = currentClient();
