@@ -34,9 +34,20 @@ export class DiallingAgent extends Agent {
   }
 }
 
-/** Adds TLS to a connection, and checks the certificate against the host. */
-export const withTls = (socket: Socket, host: string, ca?: string): Socket =>
-  connectTls({ socket, host, ...(!isIP(host) && { servername: host }), ca });
+/**
+ * Adds TLS to a connection, and checks the certificate against the host.
+ *
+ * Node's HTTP client fails with "socket hang up" if bytes wait on a connected socket that it is given, and a quick
+ * server's handshake is such bytes. So the socket counts as connecting, which delays the handshake, until the caller has
+ * handed it to a request. The caller must do so before the next turn of the event loop.
+ */
+export function withTls(socket: Socket, host: string, ca?: string): Socket {
+  Object.assign(socket, { connecting: true });
+  setImmediate(() => {
+    if (!socket.destroyed) Object.assign(socket, { connecting: false }).emit('connect');
+  });
+  return connectTls({ socket, host, ...(!isIP(host) && { servername: host }), ca });
+}
 
 /** Resolves when the head of the answer has come. The caller must read its body or destroy it. */
 export async function sendRequest(url: URL, options: HttpOptions): Promise<IncomingMessage> {
