@@ -227,6 +227,7 @@ describe.skipIf(bitcoind === undefined)('a node with a validating signer', () =>
       () => client.quiesce({ channel: withBob }),
       () => client.audit({ channel: withBob }),
       () => client.liquidityBuy({ amountSat: 1_000_000n, maxPriceSat: 4_000n }),
+      () => client.login({ link: `keyauth://127.0.0.1/auth?tag=login&k1=${'ab'.repeat(32)}` }),
       () => client.open({ nodeId: bob.id, amountSat: CAPACITY_SAT, zeroConf: true }),
     ])
       await expect(attempt()).rejects.toMatchObject({ code: 'signer_unsupported' });

@@ -120,8 +120,8 @@ const decoded = z.union([decodedInvoice, decodedBolt12, decodedLnurl]);
 export type DecodedInvoice = z.output<typeof decodedInvoice>;
 export type DecodedBolt12 = z.output<typeof decodedBolt12>;
 export type DecodedLnurl = z.output<typeof decodedLnurl>;
-/** `decode` answers with one of these, and `kind` says which. */
-export type Decoded = DecodedInvoice | DecodedBolt12 | DecodedLnurl;
+/** `decode` answers with one of these, and `kind` says which. For an LNURL it answers with `DecodedLnurl`. */
+export type Decoded = DecodedInvoice | DecodedBolt12;
 
 const exampleHint = { feeBaseMsat: '1000', feeProportionalMillionths: 100, cltvExpiryDelta: 40 };
 

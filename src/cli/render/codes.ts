@@ -8,7 +8,7 @@ import { LOGIN_ACTIONS } from '../../common/input/lnurl.ts';
 import { list, paragraph, time } from '../../common/text.ts';
 import { anyOr } from './payments.ts';
 
-export function renderCode(decoded: Decoded): string {
+export function renderCode(decoded: Decoded | DecodedLnurl): string {
   if ('routeHints' in decoded) return renderBolt11(decoded);
   return 'host' in decoded ? renderLnurl(decoded) : renderBolt12(decoded);
 }

@@ -23,7 +23,7 @@ const USES: Readonly<Record<LnurlKind, string>> = {
 };
 
 /** Names a kind of LNURL, and the command that takes it. */
-export const useOfLnurl = (kind: LnurlKind | undefined): string =>
+export const lnurlAdvice = (kind: LnurlKind | undefined): string =>
   kind === undefined
     ? 'an LNURL whose kind only its server knows: `runnel pay` pays a pay link, and `runnel claim` collects a withdraw link'
     : USES[kind];
@@ -78,7 +78,7 @@ const PURPOSES = { payLink: 'paying', withdrawLink: 'claiming', loginLink: 'sign
 export function requireLnurlKind(kind: LnurlKind | undefined, wanted: keyof typeof PURPOSES): void {
   // A login link always says what it is.
   if (kind === wanted || (kind === undefined && wanted !== 'loginLink')) return;
-  throw unusable(`this LNURL is not for ${PURPOSES[wanted]}. It is ${useOfLnurl(kind)}`);
+  throw unusable(`this LNURL is not for ${PURPOSES[wanted]}. It is ${lnurlAdvice(kind)}`);
 }
 
 export const loginActions = ['register', 'login', 'link', 'auth'] as const;

@@ -8,7 +8,7 @@ import { rawTlvStream } from '../../../protocols/wire/tlv.ts';
 import { MAX_WAYS } from '../every-way.ts';
 import { pastedWord, trimmed, withoutInvisible } from './clean.ts';
 import { invoiceIn, wholeInvoicesIn } from './invoice-text.ts';
-import { textInLnurl, useOfLnurl } from './lnurl.ts';
+import { textInLnurl, lnurlAdvice } from './lnurl.ts';
 import { requiresMore, splitLink, type PaymentLink } from './payment-link.ts';
 
 /** Each kind has a form once it is cleaned, a name, and a verb that takes it. */
@@ -59,6 +59,8 @@ export type CodeKind = keyof typeof KINDS;
 /** Returns the kind of a text that `codeIn` has cleaned. */
 export const kindOf = (code: string): CodeKind | undefined =>
   (Object.keys(KINDS) as CodeKind[]).find((kind) => KINDS[kind].form.test(code));
+
+export const isLnurl = (code: string): boolean => ['lnurl', 'withdrawLink', 'loginLink'].includes(kindOf(code) ?? '');
 
 /**
  * Returns the code in a text, without what is around it: quotes, `lightning:`, a link of BIP 321, line breaks. Of a link
@@ -175,7 +177,7 @@ function hasWholeRecords(code: string): boolean {
 }
 
 const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
-  [/^lnurl(?![pw])[a-z]:/i, useOfLnurl('otherLink')],
+  [/^lnurl(?![pw])[a-z]:/i, lnurlAdvice('otherLink')],
   [/^mail1[0-9a-z]{28}/i, 'a mail address, which cannot receive payments: `runnel message` writes to it'],
   [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
   [

@@ -15,7 +15,7 @@ import { callOver, type ClientOptions } from './transport.ts';
 export { findApi } from '../../adapters/files/access.ts';
 export type { Calls, EventSubscription } from './streams.ts';
 export type { Input, MethodName, Output } from '../../features/all/contract.ts';
-export type { Decoded } from '../../api/contract/decode.ts';
+export type { Decoded, DecodedLnurl } from '../../api/contract/decode.ts';
 export type { FeedEvent, FeedType, WebhookPayload } from './feed-types.ts';
 export type { DaemonAddress, FailoverOptions } from './failover-options.ts';
 export type { FollowOptions } from './follow-feed.ts';

@@ -11,8 +11,8 @@ import { readPayerProof } from '../../../../protocols/offer/payer-proof.ts';
 import { isPast, MAINNET, toMs } from '../../../../protocols/offer/rules.ts';
 import type { BlindedPath, BlindedPayInfo } from '../../../../protocols/onion/blinded-path.ts';
 import { networkOf } from '../../../bitcoin/chain/chain-hashes.ts';
-import { loginRequestOf, readLnurl, useOfLnurl } from '../../../common/input/lnurl.ts';
-import { kindOf } from '../../../common/input/payment-code.ts';
+import { loginRequestOf, readLnurl, lnurlAdvice } from '../../../common/input/lnurl.ts';
+import { isLnurl, kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
 import type { NodeApi } from '../../contract.ts';
@@ -33,11 +33,9 @@ export interface DecodeApiParts {
 
 /** The API's method that reads codes. */
 export function decodeApi(node: DecodeApiParts): Pick<NodeApi, 'decode'> {
-  const read = (text: string): Decoded => {
-    const kind = kindOf(text);
-    if (kind === 'bolt11') return bolt11View(node.payments.decode(text));
-    if (kind === 'lnurl' || kind === 'withdrawLink' || kind === 'loginLink') return lnurlView(text);
-    return decodeBolt12(text, node.options.clock.now());
+  const read = (text: string): Decoded | DecodedLnurl => {
+    if (kindOf(text) === 'bolt11') return bolt11View(node.payments.decode(text));
+    return isLnurl(text) ? lnurlView(text) : decodeBolt12(text, node.options.clock.now());
   };
   // The contract says why the method's type is that of BOLT 11.
   return { decode: async ({ invoice }) => read(invoice) as DecodedInvoice };
@@ -48,7 +46,7 @@ function lnurlView(text: string): DecodedLnurl {
   try {
     const link = readLnurl(text);
     const action = link.kind === 'loginLink' ? loginRequestOf(link).action : undefined;
-    return { kind: link.kind ?? 'lnurl', host: link.url.host, ...defined({ action }), advice: useOfLnurl(link.kind) };
+    return { kind: link.kind ?? 'lnurl', host: link.url.host, ...defined({ action }), advice: lnurlAdvice(link.kind) };
   } catch (error) {
     throw error instanceof RunnelError ? invalidRequest([{ field: 'invoice', message: error.message }]) : error;
   }

@@ -8,6 +8,7 @@ import type { NodeClient, Output } from '../api/types.ts';
 import { refundableMsat, refundStatusOf } from '../lib/refunds.ts';
 import { Field, FormAction } from '../ui/action.tsx';
 import { optionalMsat, type Fields } from './fields.ts';
+import { decodedInvoice } from './quotes.ts';
 import { SpendAction } from './spend-action.tsx';
 import type { Quote } from './spending.ts';
 
@@ -67,7 +68,7 @@ export function Refund({ client, invoice: sale }: { readonly client: NodeClient;
     const amountMsat = optionalMsat(fields, 'amountSat') ?? leftMsat.toString();
     if (msatOf(amountMsat) > leftMsat)
       throw new ApiFailure('invalid_input', `expected at most ${formatMsat(leftMsat)}`);
-    const { payee, amountMsat: askedMsat } = await client.call('decode', { invoice });
+    const { payee, amountMsat: askedMsat } = await decodedInvoice(client, invoice);
     const total = formatMsat(msatOf(amountMsat));
     return {
       method: 'refund',

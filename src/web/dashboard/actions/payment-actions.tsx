@@ -130,11 +130,18 @@ function SendFields({ client }: { readonly client: NodeClient }) {
     const invoice = text.trim();
     to.value = invoice;
     read.value = undefined;
-    const decoded = /ln/i.test(invoice) ? await client.call('decode', { invoice }).catch(() => undefined) : undefined;
+    const decoded = /ln|keyauth/i.test(invoice)
+      ? await client.call('decode', { invoice }).catch(() => undefined)
+      : undefined;
     if (to.value === invoice) read.value = decoded;
   };
   const offer = read.value?.kind === 'offer' ? read.value : undefined;
-  const { amountMsat, description } = read.value ?? {};
+  const [link, code] = read.value !== undefined && 'advice' in read.value ? [read.value] : [undefined, read.value];
+  const { amountMsat, description } = code ?? {};
+  const advice = link?.kind === 'payLink' || link?.kind === 'lnurl' ? undefined : link?.advice;
+  const usual = description
+    ? `For “${harmless(description, 80)}”`
+    : 'An invoice, an offer, a Lightning address, a bitcoin address or a bitcoin: URI.';
   const asked = `The payee asks for ${satText(msatOf(amountMsat))}${offer?.quantityMax ? ' per item' : ''}, so leave this empty.`;
   return (
     <>
@@ -142,11 +149,7 @@ function SendFields({ client }: { readonly client: NodeClient }) {
         name="to"
         label="To"
         required
-        hint={
-          description
-            ? `For “${harmless(description, 80)}”`
-            : 'An invoice, an offer, a Lightning address, a bitcoin address or a bitcoin: URI.'
-        }
+        hint={advice === undefined ? usual : `This is ${advice.replaceAll('`', '')}.`}
         onText={(text) => void decode(text)}
       />
       <Field

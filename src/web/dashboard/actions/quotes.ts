@@ -63,10 +63,20 @@ export async function paymentQuote(client: NodeClient, terms: Input<'estimatepay
   return { method: 'pay', input, ...lightningBill(payee, estimate) };
 }
 
+/** Decodes a code where an LNURL will not do. */
+export async function decodedInvoice(
+  client: NodeClient,
+  invoice: string,
+): Promise<Exclude<Output<'decode'>, { advice: string }>> {
+  const decoded = await client.call('decode', { invoice });
+  if ('advice' in decoded) throw new ApiFailure('invalid_input', `expected an invoice, got ${decoded.advice}`);
+  return decoded;
+}
+
 /** Another implementation names no fee beforehand, but keeps to a limit. */
 async function foreignEstimate(client: NodeClient, terms: Input<'estimatepayment'>): Promise<Estimate> {
   const { invoice } = terms;
-  const { payee = '', description, amountMsat: asked } = await client.call('decode', { invoice });
+  const { payee = '', description, amountMsat: asked } = await decodedInvoice(client, invoice);
   const amountMsat = terms.amountMsat ?? asked;
   if (amountMsat === undefined || amountMsat !== (asked ?? amountMsat))
     throw new ApiFailure('invalid_input', 'enter an amount if the invoice has none, and otherwise leave it empty');
