@@ -58,6 +58,12 @@ export const hostOrIp = z
     error: 'expected a host name such as node.example, or an IP address, without a port',
   });
 
+export const hostWithAnyPort = z
+  .string()
+  .refine((text) => hostOrIp.safeParse(text).success || hostPort.safeParse(text).success, {
+    error: 'expected a host name such as node.example, or an IP address, with or without a port',
+  });
+
 /** Accepts a peer as `<node id>@<multiaddr>`. */
 export const peer = z.string().transform((text, context) => {
   const at = text.indexOf('@');

@@ -8,10 +8,11 @@ import { archiveFilesIn } from '../adapters/files/archive-files.ts';
 import { backupFileIn, readBackupFile } from '../adapters/files/backup-file.ts';
 import { readFileBytes } from '../adapters/files/read-file.ts';
 import { createLibp2pNetwork } from '../adapters/libp2p/libp2p-network.ts';
-import { AddressResolver } from '../adapters/lightning-address/address-resolver.ts';
+import { AddressResolver, type AddressResolverOptions } from '../adapters/lightning-address/address-resolver.ts';
 import { systemResolvers } from '../adapters/lightning-address/dns/system-resolvers.ts';
 import { ROOT_ANCHORS } from '../adapters/lightning-address/dns/trust-anchors.ts';
 import { openRelaySocket } from '../adapters/nostr/relay-socket.ts';
+import { zapRelays } from '../adapters/nostr/zap-relays.ts';
 import { pooledRandomBytes } from '../adapters/process/random.ts';
 import { packageVersion } from '../adapters/process/version.ts';
 import { sourcesOf } from '../adapters/rates/sources.ts';
@@ -191,6 +192,7 @@ async function startWith(
       bridge: gateway?.bridge,
       towerTransport: transport,
       nostr: nostrOf(config, dialer),
+      zapRelays: zapRelays({ ...config.addresses, resolver: resolverOf(config) }, dialer),
       sendWebhook: httpSender({ dialer }),
       tor: onion?.info,
       addresses,
@@ -311,8 +313,12 @@ function mindTower({ dataDir }: Config, logger: Logger): void {
     ]);
 }
 
-function addressResolver({ addresses }: Config, dialer: Dialer): AddressResolver {
-  const resolver = addresses.resolver === 'system' ? systemResolvers : fromHostPort(addresses.resolver ?? '');
+const resolverOf = ({ addresses: { resolver = '' } }: Config): AddressResolverOptions['resolver'] =>
+  resolver === 'system' ? systemResolvers : fromHostPort(resolver);
+
+function addressResolver(config: Config, dialer: Dialer): AddressResolver {
+  const { addresses } = config;
+  const resolver = resolverOf(config);
   const trustAnchors = addresses.trustAnchors.length === 0 ? ROOT_ANCHORS : addresses.trustAnchors;
   return new AddressResolver({ ...addresses, resolver, dialer, trustAnchors, clock: systemClock });
 }

@@ -88,7 +88,11 @@ export interface Obstacle {
 
 export interface InboundSlot {
   receivable(): Promise<Receivable>;
-  createInvoice(request: InvoiceRequest & { readonly label?: string }): Promise<InvoiceRecord>;
+  /** `onMade` runs in the turn that creates the invoice. */
+  createInvoice(
+    request: InvoiceRequest & { readonly label?: string },
+    onMade?: (made: InvoiceRecord) => void,
+  ): Promise<InvoiceRecord>;
   /** Encodes an open invoice again if different route hints would make it payable. */
   renew(invoice: InvoiceRecord): Promise<InvoiceRecord>;
   /** Called for a new invoice that goes directly to a payer, so that the owner would not see its warning. */

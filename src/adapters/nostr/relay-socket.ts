@@ -4,16 +4,25 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import type { WebSocket } from 'ws';
 import { MAX_RELAY_MESSAGE_BYTES, type RelayHandlers, type RelaySocket } from '../../features/nwc/transport.ts';
 import { messageOf } from '../../lightning/network/errors.ts';
-import type { Dialer } from '../tcp/dialer.ts';
+import type { Dialer, Target } from '../tcp/dialer.ts';
 import { withTls } from '../tcp/http.ts';
 
 const OPEN_MS = 10_000;
 /** This is more than all that a link sends again on a new socket. */
 const MAX_UNSENT_BYTES = 16 * 1_024 * 1_024;
 
-export function openRelaySocket(dialer: Dialer, address: string, handlers: RelayHandlers): RelaySocket {
+export const targetOf = ({ hostname, port, protocol }: URL): Target => ({
+  host: hostname.replaceAll(/^\[|\]$|\.$/g, ''),
+  port: Number(port || (protocol === 'ws:' ? 80 : 443)),
+});
+
+export function openRelaySocket(
+  dialer: Pick<Dialer, 'dial' | 'timeFor'>,
+  address: string,
+  handlers: RelayHandlers,
+): RelaySocket {
   const url = new URL(address);
-  const host = url.hostname.replaceAll(/^\[|\]$|\.$/g, '');
+  const { host, port } = targetOf(url);
   const isPlain = url.protocol === 'ws:';
   const closing = new AbortController();
   const { signal } = closing;
@@ -44,7 +53,7 @@ export function openRelaySocket(dialer: Dialer, address: string, handlers: Relay
 
   async function open(): Promise<void> {
     const ws = await import('ws');
-    const socket = await dialer.dial({ host, port: Number(url.port || (isPlain ? 80 : 443)) }, { signal });
+    const socket = await dialer.dial({ host, port }, { signal });
     if (signal.aborted) return void socket.destroy();
     const createConnection = (): Socket => (isPlain ? socket : withTls(socket, host));
     webSocket = new ws.WebSocket(url, {

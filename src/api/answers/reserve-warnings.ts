@@ -74,6 +74,29 @@ function zeroFeeWarning(feeSat: Sat, availableSat: Sat): Warned {
   };
 }
 
+/** Adds to a new invoice the channel that it buys, or the warnings if it cannot be paid. */
+export const withReceivingWarnings =
+  <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends Output<'invoice'>>(
+    node: ApiNode,
+    method: (...args: Args) => Promise<Result>,
+  ) =>
+  async (...args: Args): Promise<Result & Warned> => {
+    const [, caller] = args;
+    const made = await method(...args);
+    const { amountMsat = 0n } = made;
+    const isJudged = made.status !== 'open' || made.unpayable === true;
+    const result = isJudged ? made : { ...inboundNotes(node, made, caller), ...made };
+    if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
+    const reserveWarning =
+      `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce ` +
+      `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to ` +
+      `${depositAddress(node.remoteSigner !== undefined)}, or ${node.unbackedLimit.hasAny ? 'run `runnel confirmloss`' : 'raise channel.max_unbacked_sat'}`;
+    return {
+      ...result,
+      reserveWarning: isAllowed(caller, ['read']) ? withDeposits(node, reserveWarning) : reserveWarning,
+    };
+  };
+
 /** Adds the warning to the methods that spend the wallet's UTXOs, and to invoices that cannot be paid. */
 export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
   const spending =
@@ -94,26 +117,6 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
         .flatMap(({ data }) => slotsWarning(data, node.options) ?? []);
       return { ...result, ...(warning !== undefined && { slotsWarning: warning }) };
     };
-  const receiving =
-    <Args extends [unknown, (Token | undefined)?, ...unknown[]], Result extends Output<'invoice'>>(
-      method: (...args: Args) => Promise<Result>,
-    ) =>
-    async (...args: Args): Promise<Result & Warned> => {
-      const [, caller] = args;
-      const made = await method(...args);
-      const { amountMsat = 0n } = made;
-      const isJudged = made.status !== 'open' || made.unpayable === true;
-      const result = isJudged ? made : { ...inboundNotes(node, made, caller), ...made };
-      if (made.status !== 'open' || node.reserve.receivableMsat(amountMsat) >= amountMsat) return result;
-      const reserveWarning =
-        `the node will refuse this payment: until the wallet has ${node.reserve.neededFor(amountMsat)} to enforce ` +
-        `it, the node accepts at most ${formatSat(node.reserve.maxUnbackedSat)} at a time. Send funds to ` +
-        `${depositAddress(node.remoteSigner !== undefined)}, or ${node.unbackedLimit.hasAny ? 'run `runnel confirmloss`' : 'raise channel.max_unbacked_sat'}`;
-      return {
-        ...result,
-        reserveWarning: isAllowed(caller, ['read']) ? withDeposits(node, reserveWarning) : reserveWarning,
-      };
-    };
   return {
     ...api,
     estimatefee: async (...args) => ({ ...(await api.estimatefee(...args)), ...signerMark(node) }),
@@ -127,9 +130,9 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
     openstream: (input, caller, hangup) =>
       (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),
     close: spending(api.close),
-    order: receiving(api.order),
-    renewinvoice: receiving(api.renewinvoice),
-    invoice: receiving(api.invoice),
-    holdinvoice: receiving(api.holdinvoice),
+    order: withReceivingWarnings(node, api.order),
+    renewinvoice: withReceivingWarnings(node, api.renewinvoice),
+    invoice: withReceivingWarnings(node, api.invoice),
+    holdinvoice: withReceivingWarnings(node, api.holdinvoice),
   };
 }

@@ -67,6 +67,7 @@ export interface NodeSigner {
    * The only other keys that leave the signer are:
    * - the onion service key
    * - the Nostr Wallet Connect keys
+   * - the key of zap receipts
    * - the payer keys of stream channels
    * - the revocation basepoint secrets, for watchtowers
    */
@@ -81,6 +82,8 @@ export interface NodeSigner {
    * cannot spend funds.
    */
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
+  /** Returns the secret key that signs zap receipts, and nothing else. Clients store its public key, so never change it. */
+  zapReceiptKey(): Uint8Array;
   /** Returns the root key of the macaroons of the token whose secret has this hash. */
   macaroonKey(secretHash: Uint8Array): Uint8Array;
   /** Like `ecdh`, but with a key that follows from `name` and has no other use. Never change how it is derived. */

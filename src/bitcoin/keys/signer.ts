@@ -66,6 +66,7 @@ function nodeSigner({ nodeKey, onionServiceKey }: HotKeys): NodeSigner {
     libp2pPrivateKey: () => Uint8Array.from(nodeKey),
     onionServiceKey,
     walletConnectKey: (clientKey) => hmacSha256(hmacSha256(fromString('runnel wallet connect'), nodeKey), clientKey),
+    zapReceiptKey: () => hmacSha256(fromString('runnel zap receipt'), nodeKey),
     macaroonKey: (secretHash) => hmacSha256(hmacSha256(fromString('runnel macaroon'), nodeKey), secretHash),
     ecdhOfApp: (name, publicKey) =>
       secp256k1.ecdh(publicKey, hmacSha256(hmacSha256(fromString('runnel app key'), nodeKey), fromString(name))),

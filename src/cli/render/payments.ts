@@ -6,6 +6,7 @@ import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
 import { counted, cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
+import { zapSummary } from '../../common/zap-description.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { msatCell } from './cells.ts';
 import { fullNodeName, nodeName, type Aliases } from './names.ts';
@@ -99,6 +100,11 @@ function purposeOf({ description, message, amp, setId }: Output<'settleinvoice'>
   return `AMP ${amp ? 'invoice' : 'payment'}${text ? `: ${text}` : ''}`;
 }
 
+function shortPurposeOf(invoice: Output<'settleinvoice'>): string {
+  const zap = zapSummary(invoice.description);
+  return zap === undefined ? cut(purposeOf(invoice), DESCRIPTION_WIDTH) : cut(zap, 2 * DESCRIPTION_WIDTH);
+}
+
 /** Returns the paragraphs that follow a list of one invoice. */
 function detailsOf(invoice: Output<'settleinvoice'>): string[] {
   const { setId, ampInvoice, records, htlcs = [] } = invoice;
@@ -132,7 +138,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     msatCell(invoice.receivedMsat),
     time(invoice.createdAt),
     // The description may hold a payer's comment, which the owner reads by naming the invoice.
-    cut(purposeOf(invoice), invoices.length === 1 ? Infinity : DESCRIPTION_WIDTH),
+    invoices.length === 1 ? purposeOf(invoice) : shortPurposeOf(invoice),
     invoice.label,
     ...(hasPrices ? [invoice.price && formatPrice(invoice.price)] : []),
     ...(hasRequests

@@ -22,7 +22,7 @@ import {
   multiaddr,
   hostPort,
   hostName,
-  hostOrIp,
+  hostWithAnyPort,
   peer,
   ORIGIN_EXAMPLE,
   origin,
@@ -356,10 +356,10 @@ export const configSchema = z.strictObject({
           'DNS resolver for Lightning addresses and LNURLs, as IP address or IP address:port. The word system ' +
             "selects the system resolver, which Tor's strict mode never uses (default: none, which disables lookups)",
         ),
-      privateHosts: list(hostOrIp.toLowerCase(), 64, 'pay.example')
+      privateHosts: list(hostWithAnyPort.toLowerCase(), 64, 'pay.example')
         .default([])
         .describe(
-          'Host names or IP addresses of LNURL-pay servers that may be in a private network; all other private hosts are blocked',
+          'Host names or IP addresses of LNURL-pay servers that may be in a private network, and host:port of such relays for zap receipts; all other private hosts are blocked',
         ),
       trustAnchors: list(trustAnchor, 8, '20326 8 2 E06D44B8…')
         .default([])

@@ -13,6 +13,7 @@ import { noteRows } from '../../features/accounting/noted-shares.ts';
 import { boughtRows } from '../../features/buying/purchases.ts';
 import { outsideRows, psbtRows } from '../../features/cold/outside-store.ts';
 import { linkPaymentRows, WITHDRAW_LINK_TABLE } from '../../features/lnurl/withdraw/store.ts';
+import { zapRows } from '../../features/lnurl/zaps/store.ts';
 import { inboxRows } from '../../features/mail/inbox.ts';
 import { connectionRows, metadataRows } from '../../features/nwc/store.ts';
 import { reservationRows } from '../../features/selling/reservations.ts';
@@ -123,6 +124,7 @@ export const ROW_CHECKS: readonly AnyRowReader[] = [
   archivedInvoiceRows,
   counterRows,
   orderLinkRows,
+  zapRows,
   orderIdRows,
   circuitRows,
   tipRows,

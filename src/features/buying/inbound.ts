@@ -55,11 +55,14 @@ export class Inbound {
   }
 
   /** Makes an invoice. Its payment buys a channel if the node needs one for it, and may buy one. */
-  createInvoice(request: InvoiceRequest & { readonly label?: string }): Promise<InvoiceRecord> {
+  createInvoice(
+    request: InvoiceRequest & { readonly label?: string },
+    onMade?: (made: InvoiceRecord) => void,
+  ): Promise<InvoiceRecord> {
     const lackMsat = (): Msat => this.#rooms.overbookedMsat(request.amountMsat ?? 1n);
     return !this.#mayBuy || lackMsat() === 0n
-      ? this.#parts.payments.createInvoice(request)
-      : this.#createBuying(request, lackMsat);
+      ? this.#parts.payments.createInvoice(request, onMade)
+      : this.#createBuying(request, lackMsat, onMade);
   }
 
   /**
@@ -163,13 +166,19 @@ export class Inbound {
   async #createBuying(
     request: InvoiceRequest & { readonly label?: string },
     lackMsat: () => Msat,
+    onMade: ((made: InvoiceRecord) => void) | undefined,
   ): Promise<InvoiceRecord> {
     const { payments } = this.#parts;
     const isPayable = this.obstacleTo(request.amountMsat) === undefined;
     const reserved = await this.#answer(this.#reserve(request, lackMsat), isPayable);
-    if (typeof reserved === 'string')
-      return payments.createInvoice(request, ({ paymentHash }) => this.#refuse(paymentHash, reserved));
-    return payments.createInvoice({ ...request, jit: reserved.hint }, reserved.add);
+    return payments.createInvoice(
+      typeof reserved === 'string' ? request : { ...request, jit: reserved.hint },
+      (made) => {
+        if (typeof reserved === 'string') this.#refuse(made.paymentHash, reserved);
+        else reserved.add(made);
+        onMade?.(made);
+      },
+    );
   }
 
   async #reserve(request: InvoiceRequest, lackMsat: () => Msat): Promise<Reserved> {

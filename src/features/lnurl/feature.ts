@@ -7,16 +7,25 @@ import type { PublicPortOption } from './public-port.ts';
 import { withdrawApi } from './withdraw/api.ts';
 import { WithdrawLinks } from './withdraw/links.ts';
 import { withdrawMigrations } from './withdraw/store.ts';
+import { zapMigrations } from './zaps/store.ts';
+import { Zaps, type ZapAdapters } from './zaps/zaps.ts';
 
 export const lnurl = feature({
   contract,
-  migrations: { 'withdraw links': withdrawMigrations },
+  migrations: { 'withdraw links': withdrawMigrations, zaps: zapMigrations },
   checksums: { withdraw_links: {}, withdraw_payments: { where: "$.status = 'inFlight'" } },
-  create(node, { options }: Own<typeof contract, PublicPortOption & LnurlWebOption>) {
+  create(node, { options }: Own<typeof contract, PublicPortOption & LnurlWebOption & ZapAdapters>) {
     const links = new WithdrawLinks(node);
+    const zaps = new Zaps(node, options.zapRelays);
+    const writers = [links, zaps.store];
     return {
-      api: { ...withdrawApi(node, links, options.publicPort?.url), ...clientApi(node, options) },
-      turn: links,
+      zaps,
+      api: { ...withdrawApi(node, links, options.publicPort?.url), ...clientApi(node, options), ...zaps.api },
+      turn: {
+        persist: () => writers.forEach((each) => each.persist()),
+        reset: () => writers.forEach((each) => each.reset()),
+      },
+      afterPeers: () => zaps.start(),
       databaseIsStale: () => links.stopOlder(),
       stop: () => links.stop(),
     };

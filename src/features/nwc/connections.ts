@@ -1,4 +1,3 @@
-import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { ApiError } from '../../api/errors.ts';
 import type { NewToken, TokenStore } from '../../api/tokens/token-store.ts';
@@ -7,6 +6,7 @@ import type { Node } from '../../node/node.ts';
 import type { Input } from '../all/contract.ts';
 import type { PublicPortOption } from '../lnurl/public-port.ts';
 import { defaultAddress } from './lud16.ts';
+import { nostrKeyOf } from './nostr-formats.ts';
 import type { RelayStatus } from './relay-link.ts';
 import type { NwcService } from './service.ts';
 import { NwcStore, type StoredConnection } from './store.ts';
@@ -14,8 +14,6 @@ import type { NostrTransport } from './transport.ts';
 
 /** One subscription names the keys of all connections, and relays limit its size. */
 const MAX_CONNECTIONS = 100;
-
-const nostrKeyOf = (secret: Uint8Array): string => hexOf(secp256k1.publicKey(secret).subarray(1));
 
 let serviceModule: Promise<{ NwcService: typeof NwcService }> | undefined;
 

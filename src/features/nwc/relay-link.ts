@@ -5,11 +5,11 @@ import {
   type RelayLinkEffect,
   type RelayLinkEvent,
 } from '../../../machines/nwc/relay-link.machine.ts';
-import { harmless } from '../../../protocols/harmless-text.ts';
 import type { Logger } from '../../common/logging.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
 import { KINDS, MAX_AGE_SECONDS, nostrEvent, secondsOf, tagOf } from './envelope.ts';
+import { hasEvent, listIn, quoted } from './nostr-formats.ts';
 import type { NostrTransport, RelaySocket } from './transport.ts';
 
 /** This leaves room for the longest invoice with the most metadata. */
@@ -194,8 +194,7 @@ export class RelayLink {
   #confirmed(id: string, isAccepted: boolean, reason: string): void {
     const walletKey = this.#awaited.get(id) ?? this.#unconfirmed.get(id)?.pubkey;
     if (walletKey === undefined) return;
-    // Some relays call it a refusal if they have the event already.
-    if (isAccepted || /^(duplicate|replaced):/.test(reason)) {
+    if (hasEvent(isAccepted, reason)) {
       this.#refusals.delete(walletKey);
       if (this.#awaited.has(id)) this.#announced.add(walletKey);
     } else this.#refusals.set(walletKey, `it refused an event: ${reason}`);
@@ -210,16 +209,5 @@ export class RelayLink {
 
   #send(...message: unknown[]): void {
     if (this.#chart.getSnapshot().matches('open')) this.#socket?.send(JSON.stringify(message));
-  }
-}
-
-const quoted = (text: unknown): string => (typeof text === 'string' ? harmless(text.trim().slice(0, 200)) : '');
-
-function listIn(text: string): unknown[] {
-  try {
-    const json: unknown = JSON.parse(text);
-    return Array.isArray(json) ? json : [];
-  } catch {
-    return [];
   }
 }

@@ -1,8 +1,10 @@
-/** Answers LNURL-pay for `name@domain` (LUD-06, 12, 16 and 21). It stores nothing: the node's invoices say all. */
+/** Answers LNURL-pay for `name@domain` (LUD-06, 12, 16 and 21, and NIP-57). It stores nothing: the node's invoices say all. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { zapIn } from '../../common/zap-description.ts';
+import type { Output } from '../../features/all/contract.ts';
 import type { Methods } from '../client/client-methods.ts';
 import type { Answer } from '../paywall/admission/answer.ts';
 import { ChallengeRate, type ChallengeLimits } from '../paywall/admission/challenge-rate.ts';
@@ -43,6 +45,8 @@ interface Payee {
   readonly metadata: string;
 }
 
+type NodeError = Error & { readonly code?: unknown };
+
 interface Limits {
   readonly minMsat: Msat;
   readonly maxMsat: Msat;
@@ -50,7 +54,7 @@ interface Limits {
 
 /** `terms` must have been checked. `onProblem` hears why the node does not answer, once for each new reason. */
 export function addressRouter(
-  node: Pick<Methods, 'invoice' | 'invoices' | 'receivable'>,
+  node: Pick<Methods, 'invoice' | 'invoices' | 'receivable' | 'zapkey' | 'zapinvoice'>,
   terms: AddressTerms,
   onProblem: (error: Error) => void,
   clock: Clock = systemClock,
@@ -67,6 +71,7 @@ export function addressRouter(
 
   const configured: Limits = { minMsat, maxMsat };
   let limits = configured;
+  let nostrPubkey: string | undefined;
 
   /**
    * Narrows the owner's limits to what the node can receive now. LUD-06 cannot state an empty range, so a payer hears from
@@ -78,8 +83,19 @@ export function addressRouter(
     return (limits = narrowed.minMsat <= narrowed.maxMsat ? narrowed : configured);
   }
 
+  /** Nostr clients check earlier receipts against this key, so it stays while the node does not answer. */
+  async function refreshKey(): Promise<void> {
+    try {
+      ({ nostrPubkey } = await node.zapkey({}, AbortSignal.timeout(NODE_TIMEOUT_MS)));
+    } catch (error) {
+      if (lacksZaps(error as NodeError)) nostrPubkey = undefined;
+    }
+  }
+
   async function payRequest({ url, metadata }: Payee, client: string | undefined): Promise<Answer> {
-    const stated = checkRate.admits(client, undefined) ? await currentLimits() : limits;
+    const [stated] = checkRate.admits(client, undefined)
+      ? await Promise.all([currentLimits(), refreshKey()])
+      : [limits];
     return jsonAnswer(200, {
       tag: 'payRequest',
       callback: `${url}/callback`,
@@ -87,6 +103,8 @@ export function addressRouter(
       maxSendable: Number(stated.maxMsat),
       metadata,
       commentAllowed: COMMENT_CHARACTERS,
+      // NIP-57, Appendix C.
+      ...(nostrPubkey !== undefined && { allowsNostr: true, nostrPubkey }),
     });
   }
 
@@ -103,18 +121,24 @@ export function addressRouter(
     // LUD-12. The address comes first, so a comment cannot pass for the description of another invoice.
     const comment = (query.get('comment') ?? '').replace(/\p{Cc}+/gu, ' ').trim();
     const description = comment === '' ? payee.address : `${payee.address}: ${comment}`;
-    if (Array.from(comment).length > COMMENT_CHARACTERS || description.length > DESCRIPTION_LENGTH)
-      return refusal(400, `The comment is too long: it may have at most ${COMMENT_CHARACTERS} characters.`);
+    const isTooLong = Array.from(comment).length > COMMENT_CHARACTERS || description.length > DESCRIPTION_LENGTH;
+    // A zap has its comment in the signed request. Some clients repeat it in `comment`, whatever its length.
+    const zapRequest = zapRequestIn(query);
+    if (isTooLong && zapRequest === undefined) return COMMENT_TOO_LONG;
     if (!invoiceRate.admits(client, undefined)) return TOO_OFTEN;
     const stated = await currentLimits();
     // A stranger who asks for more than is stated must not cause the owner's alarm.
     if (amountMsat > stated.maxMsat) return outside(stated);
+    const zapped = zapRequest === undefined ? undefined : await zapInvoice(payee, amountMsat, zapRequest);
+    if (isTooLong && zapped === undefined) return COMMENT_TOO_LONG;
     // Wallets of LUD-06's first version check this hash.
     const descriptionHash = hashOf(payee.metadata);
-    const { invoice, paymentHash, unpayable, inboundWarning } = await node.invoice(
-      { amountMsat, description, descriptionHash, expirySeconds: INVOICE_SECONDS, temporary: true },
-      AbortSignal.timeout(NODE_TIMEOUT_MS),
-    );
+    const { invoice, paymentHash, unpayable, inboundWarning } =
+      zapped ??
+      (await node.invoice(
+        { amountMsat, description, descriptionHash, expirySeconds: INVOICE_SECONDS, temporary: true },
+        AbortSignal.timeout(NODE_TIMEOUT_MS),
+      ));
     if (unpayable === true) {
       report(new Error(inboundWarning));
       return isWithin(stated, amountMsat) ? CANNOT_RECEIVE : outside(stated);
@@ -127,6 +151,17 @@ export function addressRouter(
     });
   }
 
+  /** Returns undefined if the node accepts no zaps. The payment is then a plain one. */
+  function zapInvoice(
+    { address }: Payee,
+    amountMsat: Msat,
+    zapRequest: string,
+  ): Promise<Output<'invoice'> | undefined> {
+    return node
+      .zapinvoice({ amountMsat, zapRequest, address }, AbortSignal.timeout(NODE_TIMEOUT_MS))
+      .catch((error: NodeError) => (lacksZaps(error) ? undefined : Promise.reject(error)));
+  }
+
   /**
    * LUD-21. Every node on a payment's route knows its hash, and must not learn payee or payment secret here. So the URL
    * also has the hash of the invoice's text, which proves that the client has the invoice already.
@@ -137,16 +172,19 @@ export function addressRouter(
     if (!checkRate.admits(client, undefined)) return TOO_OFTEN;
     const { invoices } = await node.invoices({ paymentHash }, AbortSignal.timeout(NODE_TIMEOUT_MS));
     const { invoice, description, descriptionHash, status, preimage } = invoices[0] ?? {};
-    const isOfAddress = descriptionHash !== undefined && description?.split(': ', 1)[0] === address;
+    const paidTo = zapIn(description)?.address ?? description?.split(': ', 1)[0];
+    const isOfAddress = descriptionHash !== undefined && paidTo === address;
     if (invoice === undefined || !isOfAddress || !timingSafeEqual(Buffer.from(hashOf(invoice)), Buffer.from(proof)))
       return NOT_FOUND;
     const settled = status === 'paid';
     return jsonAnswer(200, { status: 'OK', settled, preimage: settled ? preimage : null, pr: invoice });
   }
 
-  function failed(error: Error & { readonly code?: unknown }): Answer {
+  function failed(error: NodeError): Answer {
     // This includes an archived invoice: without its text we cannot check the proof, and so must reveal nothing.
     if (error.code === 'invoice_unknown') return NOT_FOUND;
+    if (error.code === 'zap_request_invalid' || error.code === 'zap_request_too_large')
+      return refusal(400, `${error.message.replace(/^t/, 'T')}.`);
     report(error);
     return refusal(503, "The payee's node does not answer now. Try again later.");
   }
@@ -170,6 +208,21 @@ function payeeOf(name: string, { url, description }: AddressTerms): Payee {
   return { address, url: `${url}${PREFIX}${name}`, metadata: JSON.stringify(entries) };
 }
 
+/** An older node does not know the methods for zaps. */
+const lacksZaps = ({ code }: NodeError): boolean => code === 'unknown_route' || code === 'zaps_unavailable';
+
+/** NIP-57, Appendix B. Some clients send the parameter without a request, and some encode the request twice. */
+function zapRequestIn(query: URLSearchParams): string | undefined {
+  const text = query.get('nostr') ?? '';
+  if (['', 'null', 'undefined'].includes(text)) return undefined;
+  try {
+    if (text.startsWith('"')) return JSON.parse(text) as string;
+    return /^%7B/i.test(text) ? decodeURIComponent(text) : text;
+  } catch {
+    return text;
+  }
+}
+
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
 const isWithin = ({ minMsat, maxMsat }: Limits, amountMsat: Msat): boolean =>
@@ -177,5 +230,6 @@ const isWithin = ({ minMsat, maxMsat }: Limits, amountMsat: Msat): boolean =>
 const outside = ({ minMsat, maxMsat }: Limits): Answer =>
   refusal(400, `This address accepts ${formatMsat(minMsat)} to ${formatMsat(maxMsat)}.`);
 
+const COMMENT_TOO_LONG = refusal(400, `The comment is too long: it may have at most ${COMMENT_CHARACTERS} characters.`);
 const CANNOT_RECEIVE = refusal(503, 'The payee cannot receive this amount at the moment. Try again later.');
 const NOT_FOUND = refusal(404, 'Not found');

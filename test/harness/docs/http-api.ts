@@ -76,6 +76,8 @@ const LISTED_WITH: Record<string, string> = {
   journaltransitions: 'journal',
   pollhook: 'forwards',
   receivable: 'invoice',
+  zapinvoice: 'invoice',
+  zapkey: 'invoice',
 };
 
 function topicOf(operation: Operation) {

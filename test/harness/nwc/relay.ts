@@ -8,20 +8,20 @@ import { matchFilter, type Filter as ToolsFilter } from 'nostr-tools/filter';
 import { onTestFinished } from 'vitest';
 import { WebSocketServer, type WebSocket } from 'ws';
 
-/** The relay stores only what is not ephemeral: the info events. */
-class Infos extends EventRepository {
-  readonly #byAuthor = new Map<string, Event>();
+/** The relay stores only what is not ephemeral: each author's last info event, and zap receipts. */
+class Stored extends EventRepository {
+  readonly #events = new Map<string, Event>();
   isSearchSupported = () => false;
   destroy = async () => {};
-  find = (filter: Filter) => [...this.#byAuthor.values()].filter((event) => matchFilter(filter as ToolsFilter, event));
+  find = (filter: Filter) => [...this.#events.values()].filter((event) => matchFilter(filter as ToolsFilter, event));
   upsert(event: Event) {
-    this.#byAuthor.set(event.pubkey, event);
+    this.#events.set(event.kind === 9_735 ? event.id : event.pubkey, event);
     return { isDuplicate: false };
   }
 }
 
 export async function startRelay() {
-  const core = new NostrRelay(new Infos(), { filterResultCacheTtl: 0, eventHandlingResultCacheTtl: 0 });
+  const core = new NostrRelay(new Stored(), { filterResultCacheTtl: 0, eventHandlingResultCacheTtl: 0 });
   const validator = new Validator();
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0, maxPayload: 65_536 });
   await once(server, 'listening');

@@ -352,6 +352,8 @@ function addRareRows(database: Database, peer: string, nowMs: number): void {
     INSERT INTO found_copies SELECT '${peer}', 1, ${nowMs}, NULL;
     INSERT INTO noted_shares VALUES (${nowMs}, '[[0,"600000000"]]');
     INSERT INTO archived_gaps VALUES (1, 2, 'payments/00');
+    INSERT INTO zaps SELECT payment_hash, 0, 1, ${nowMs}, '["wss://relay.example"]', '{}' FROM invoices
+      WHERE state = 'open' ORDER BY rowid LIMIT 1;
     INSERT INTO nwc_connections VALUES (3, '${peer.slice(2)}', '${peer.slice(2)}', '["wss://relay.example"]', 5,
       'alice@example.com');
     INSERT INTO nwc_requests SELECT hex(payment_hash), 3, ${Math.floor(nowMs / 1_000)}, 'pay_invoice', 'nip04',

@@ -121,6 +121,7 @@ class Life {
       if (this.#world.victim.self.mishaps.crashes > 0) verdicts.push(judgeRollback(rollback.losses));
       for (const verdict of verdicts) chronicle.end(VICTIM, verdict);
       for (const owner of rollback.hasHappened ? [] : this.#world.honest) verdicts.push(await this.#judge(owner));
+      faults.push(...(await deeds.zaps.faults()));
       deeds.noteAutomatic();
     } catch (error) {
       faults.push(`the run was aborted: ${error instanceof Error ? error.stack : String(error)}`);

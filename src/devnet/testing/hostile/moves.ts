@@ -267,6 +267,7 @@ export type Weight = Pick<Action<'pin'>, 'ballast' | 'percent'>;
 /** Nodes do these by themselves, so no move asks for them. */
 const AUTOMATIC = [
   ...(['jitSale', 'orderedSale', 'inboundRule', 'coldMove', 'towerPenalty'] as const),
+  ...(['zapReceipt'] as const),
   ...(['lightNode', 'requestPaid', 'zeroFeeClose', 'contribution', 'hookSettled'] as const),
 ];
 

@@ -269,6 +269,7 @@ export class MeshHost {
       ...optionsOf(settings),
       ...this.standIns?.optionsOf(settings, node),
       nostr: this.#nostr,
+      zapRelays: this.#nostr,
       sendWebhook: platform.webhookSender(() => this.#world.pace),
     };
     return this.#options.adjust?.(options) ?? options;

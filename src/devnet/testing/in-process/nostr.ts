@@ -2,13 +2,15 @@
 import { clearTimeout, setTimeout } from 'node:timers';
 import { openRelaySocket } from '../../../adapters/nostr/relay-socket.ts';
 import { Dialer } from '../../../adapters/tcp/dialer.ts';
+import { isLoopbackHost } from '../../../common/input/own-address.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import type { ZapRelays } from '../../../features/lnurl/zaps/relays.ts';
 import type { NostrTransport, RelayHandlers, RelaySocket } from '../../../features/nwc/transport.ts';
 import type { LoopbackRelay } from '../../nostr/loopback-relay.ts';
 import { todayMs, type Pace } from './pace.ts';
 
 /** Links simulated nodes to wallet apps, over real sockets and on real time. Its relay starts with the first app. */
-export class MeshNostr implements NostrTransport {
+export class MeshNostr implements NostrTransport, ZapRelays {
   readonly clock: Clock = {
     now: todayMs,
     setTimer(delayMs, callback) {
@@ -26,6 +28,11 @@ export class MeshNostr implements NostrTransport {
   async defaultRelays(): Promise<string[]> {
     this.#relay ??= import('../../nostr/loopback-relay.ts').then(({ LoopbackRelay }) => LoopbackRelay.start());
     return [(await this.#relay).url];
+  }
+
+  /** A test's zap receipts must not reach the public relays that a Nostr library names by default. */
+  mayReach(url: string): boolean {
+    return isLoopbackHost(new URL(url).hostname);
   }
 
   /** The mesh's time passes while an app may wait for it, and the work for each message passes at once. */

@@ -143,6 +143,7 @@ export class MeshNode extends MeshProgram<Node> {
     if (this.#world.isStrict) this.#indexes.look(node.options.database);
     // The sockets to Nostr relays are real, and must end with the simulated process.
     this.endListeners.add(() => node.features.nwc.stop());
+    this.endListeners.add(() => node.features.lnurl.zaps.stop());
     return {
       running: node,
       start: () => node.start(),

@@ -11,6 +11,8 @@ import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { addressRouter } from '../../../../src/sdk/checkout/address-router.ts';
 import { lightningAddress, type LightningAddressOptions } from '../../../../src/sdk/checkout/lightning-address.ts';
 import { exampleOutput } from '../../../harness/api/fake-node.ts';
+import { zapRequestFor } from '../../../harness/lnurl/zaps.ts';
+import { startRelay } from '../../../harness/nwc/relay.ts';
 import { listenFor } from '../../../harness/paywall/listen.ts';
 
 const PATH = '/.well-known/lnurlp/alice';
@@ -56,6 +58,64 @@ it('takes a payment with a comment, and gives the preimage only once it is paid'
   const { preimage, paymentHash } = await mesh.ann.pay({ invoice: pr });
   expect(await get(verify)).toEqual({ http: 200, status: 'OK', settled: true, preimage, pr });
   expect(render('invoices', await mesh.shop.invoices({ paymentHash }))).toContain(`alice@shop.test: ${comment}`);
+});
+
+describe('a zap', () => {
+  const zap = (nostr: string, more = '') =>
+    get(`${ALICE}/callback?amount=21000&nostr=${encodeURIComponent(nostr)}${more}`);
+  const hashIn = async ({ pr }: { pr: string }) => (await mesh.ann.decode({ invoice: pr })).descriptionHash;
+
+  it('gets its receipt at a relay, and can be verified', async () => {
+    const relay = await startRelay();
+    const { nostrPubkey } = await mesh.shop.zapkey();
+    expect(await get(ALICE)).toMatchObject({ allowsNostr: true, nostrPubkey });
+    const { pr, verify } = await zap(zapRequestFor([relay.url], 'thanks'), `&comment=${'x'.repeat(300)}`);
+    await mesh.ann.pay({ invoice: pr });
+    expect([await get(verify), await get(verify.replace('alice', 'bob'))]).toMatchObject([
+      { settled: true },
+      { http: 404 },
+    ]);
+    await expect.poll(() => relay.events).toMatchObject([{ kind: 9_735, pubkey: nostrPubkey }]);
+  });
+
+  it('may be encoded twice, is a plain payment if it is empty, and is refused if it is invalid', async () => {
+    const request = zapRequestFor([], '100 % + more');
+    for (const text of [request, encodeURIComponent(request), JSON.stringify(request)])
+      expect(await hashIn(await zap(text))).toBe(sha256(request));
+    expect(await hashIn(await zap(''))).toBe(sha256((await get(ALICE)).metadata));
+    expect(await zap(request.replace('more', 'less'))).toMatchObject({
+      http: 400,
+      reason: 'The zap request has a wrong id or signature.',
+    });
+  });
+
+  it('is a plain payment at an older node, and never because a node fails', async () => {
+    let code: string | undefined;
+    const answer = <Output>(output: Output): Promise<Output> =>
+      code === undefined ? Promise.resolve(output) : Promise.reject(Object.assign(new Error('no'), { code }));
+    const { invoice, invoices, receivable } = mesh.shop;
+    const node = {
+      invoice,
+      invoices,
+      receivable,
+      zapkey: () => answer(exampleOutput('zapkey')),
+      zapinvoice: () => answer(exampleOutput('zapinvoice')),
+    };
+    const router = addressRouter(node, TERMS, () => {});
+    const query = new URLSearchParams({ amount: '21000', nostr: zapRequestFor([]) });
+    const outcomes = [];
+    for (code of [undefined, 'node_unreachable', 'unknown_route']) {
+      const [terms, made] = await Promise.all(
+        ['', '/callback'].map(async (route) => router({ path: PATH + route, query, address: undefined })),
+      );
+      outcomes.push([terms?.status, String(terms?.body).includes('allowsNostr'), made?.status]);
+    }
+    expect(outcomes).toEqual([
+      [200, true, 200],
+      [200, true, 503],
+      [200, false, 200],
+    ]);
+  });
 });
 
 it('mounts in Express and Hono beside the routes of the app, and ignores the host of a request', async () => {
@@ -135,6 +195,8 @@ describe('a dishonest payer', () => {
       invoice: async () => exampleOutput('invoice'),
       invoices: async () => exampleOutput('invoices'),
       receivable: async () => exampleOutput('receivable'),
+      zapkey: async () => exampleOutput('zapkey'),
+      zapinvoice: async () => exampleOutput('zapinvoice'),
     };
     const router = addressRouter(node, TERMS, () => {}, clock);
     const query = new URLSearchParams('amount=1000');

@@ -30,7 +30,7 @@ const HISTORY = whole(`
   feed_archived feed_events feed_expiries webhook_deliveries webhooks inbox circuit_totals invoice_totals
   payment_totals purchase_totals index_counters sqlite_sequence sales sale_sources
   purchase_challenges orders requested_invoices invoice_channels labels wallet_labels noted_shares nwc_transactions
-  success_actions payment_part_hashes onions_seen attestations peer_aliases
+  success_actions payment_part_hashes onions_seen attestations peer_aliases zaps
 `);
 
 export const RECORDS: Readonly<Record<string, Records>> = {

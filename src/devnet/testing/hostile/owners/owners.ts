@@ -12,6 +12,7 @@ import { PROVIDER_HOT_SAT, type Owner } from './owner.ts';
 import { Trade } from './trade.ts';
 import { Tricks } from './tricks.ts';
 import { WalletApp } from './wallet-app.ts';
+import { ZapSender } from './zap-sender.ts';
 
 const OUTSIDE_COIN_SAT = 30_000_000n;
 /** The provider opens this channel to the victim, and gives it half. */
@@ -25,6 +26,7 @@ export class Owners {
   readonly trade: Trade;
   readonly commands: Commands;
   readonly app: WalletApp;
+  readonly zaps: ZapSender;
   readonly #world: World;
   readonly #tricks: readonly Tricks[];
   #tower: MeshTower | undefined;
@@ -33,10 +35,11 @@ export class Owners {
     this.#world = world;
     this.commands = new Commands(world);
     this.app = new WalletApp(world);
+    this.zaps = new ZapSender(world);
     this.trade = new Trade(world, this.app);
     this.#tricks = world.owners.map((owner) => new Tricks(owner, world));
     const { self, member } = world.owner(VICTIM);
-    if (member.appBudgetSat !== undefined) self.options = { ...self.options, nostr: this.app };
+    if (member.appBudgetSat !== undefined) self.options = { ...self.options, nostr: this.app, zapRelays: this.zaps };
   }
 
   /** Starts the nodes, fills their wallets, and turns their features on. The blocks for that take any transaction. */

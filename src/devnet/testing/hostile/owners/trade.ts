@@ -86,7 +86,7 @@ export class Trade {
     const numBefore = this.trials.length;
     const made = await this.#askAndPay(shop, payer, kind, async () => {
       const handout = await (kind === 'saleByApp'
-        ? this.#app.makeInvoice(amountMsat)
+        ? (this.#world.deeds.zaps.maybeZap(amountMsat) ?? this.#app.makeInvoice(amountMsat))
         : shop.ask((api) => this.#request(api, kind === 'saleByInvoice' ? 'invoice' : 'order', amountMsat, label)));
       return handout && [handout];
     });
@@ -141,6 +141,7 @@ export class Trade {
     amountMsat: Msat,
     label: string,
   ): Promise<Handout & { readonly paymentHash: string }> {
+    if (kind === 'invoice') return this.#world.deeds.zaps.invoice(api, amountMsat);
     if (kind !== 'order') return kind === 'holdInvoice' ? api.holdinvoice({ amountMsat }) : api.invoice({ amountMsat });
     const order = await api.order({ amountMsat, label });
     this.orders.set(label, (this.orders.get(label) ?? new Set<string>()).add(order.paymentHash));

@@ -4,6 +4,7 @@ import type { Msat } from '../../../../../protocols/units.ts';
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
+import { zapSummary } from '../../../../common/zap-description.ts';
 import type { Output } from '../../api/types.ts';
 import { refundStatusOf } from '../../lib/refunds.ts';
 import { harmless, nameOr } from '../../lib/text.ts';
@@ -119,7 +120,10 @@ function rowsOfInvoice(invoice: Recent['invoices'][number]): Activity[] {
     kind: 'received',
     title: status === 'paid' ? 'Received' : 'Incoming',
     // A payer's message must not pass for the description of an order.
-    note: noteOf(refundStatusOf(invoice), description || (message && `the payer writes: ${message}`) || label),
+    note: noteOf(
+      refundStatusOf(invoice),
+      zapSummary(description) || description || (message && `the payer writes: ${message}`) || label,
+    ),
     amountMsat: msatOf(invoice.paidMsat ?? invoice.amountMsat) - msatOf(invoice.transferredMsat),
     invoice,
     ...shared,

@@ -1,4 +1,5 @@
 import { msatOf } from '../../../../common/short-amounts.ts';
+import { zapIn, zapTitle } from '../../../../common/zap-description.ts';
 import { HeldPayment, Refund } from '../../actions/invoice-actions.tsx';
 import { LiveInvoice, Receive } from '../../actions/receive-actions.tsx';
 import { currentClient } from '../../api/server.ts';
@@ -42,7 +43,9 @@ export function Invoices() {
 
 function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices'>['invoices'][number] }) {
   const { client, of } = props;
-  const { paymentHash, createdAt, description, label, invoice, amountMsat, paidMsat, status } = of;
+  const { paymentHash, createdAt, label, invoice, amountMsat, paidMsat, status } = of;
+  const zap = zapIn(of.description);
+  const description = zap === undefined ? of.description : zapTitle(zap);
   const amp = of.amp === true ? 'AMP invoice' : of.setId && 'AMP payment';
   const refundStatus = refundStatusOf(of);
   return (
@@ -57,7 +60,7 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
         isKeysend={invoice === undefined && amp === undefined}
         description={amp === undefined ? description : `${amp}${description ? `: ${description}` : ''}`}
         label={label}
-        note={of.payerNote ?? of.message}
+        note={of.payerNote ?? of.message ?? (zap?.comment || undefined)}
       />
       <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} />}</td>
       <td class="number">{paidMsat !== undefined && <Sat msat={msatOf(paidMsat)} />}</td>

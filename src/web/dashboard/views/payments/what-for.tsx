@@ -6,7 +6,7 @@ export function WhatFor(props: {
   readonly isKeysend: boolean;
   readonly description: string | undefined;
   readonly label: string | undefined;
-  /** The other side wrote this: the payer of an offer or a keysend payment, or the server of an LNURL. */
+  /** The other side wrote this: the payer of an offer, a keysend payment or a zap, or the server of an LNURL. */
   readonly note?: string | undefined;
 }) {
   const { isKeysend, description = '', label, note } = props;
