@@ -28,7 +28,7 @@ export const clientMethods = {
         .default(60)
         .meta({ description: 'Seconds to wait for the payment, 1 to 240 (default: 60)' }),
     }),
-    output: newInvoice.extend({
+    output: newInvoice.omit({ reserveWarning: true }).extend({
       host: z.string().meta({ description: "The link's server" }),
       offeredMsat: msat.meta({ description: 'Largest amount that the link offered' }),
       problem: z.string().optional().meta({

@@ -182,6 +182,17 @@ describe('macaroons', () => {
     expect((await alice.with(macaroon.toString('hex')).call(getInfo)).identityPubkey).toBe(mesh.alice.nodeId);
   });
 
+  test('the token of admin.macaroon lacks the permission to sign in', async () => {
+    const { tokens } = await mesh.alice.tokens({});
+    expect(tokens.find(({ name }) => name === 'lnd-admin')?.can).toEqual([
+      'read',
+      'invoice',
+      'pay',
+      'refund',
+      'message',
+    ]);
+  });
+
   test("a restricted token that has taken one of lnd's names gains nothing by it", async () => {
     await mesh.alice.createtoken({ name: 'lnd-key-8', can: ['read'] });
     const request = { rootKeyId: 8n, permissions: [{ entity: 'info', action: 'read' }] };
