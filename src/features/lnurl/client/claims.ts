@@ -25,6 +25,7 @@ import { amountToClaim, unreceivable, type ClaimWish } from './claim-amount.ts';
 import { isOk, type Fields, type LnurlWeb } from './web.ts';
 import { withdrawTermsOf } from './withdraw-terms.ts';
 
+const DEFAULT_WAIT_SECONDS = 60;
 const MAX_REMEMBERED = 1_000;
 
 /** With these codes a request has reached no server, unless an earlier server has redirected it. */
@@ -60,7 +61,7 @@ export class Claims {
 
     let problem: string | undefined = `${host} has not responded yet`;
     const sent = this.#send(claim, host).then((found) => void (problem = found));
-    await this.#untilEnded(claim.paymentHash, sent, input.waitSeconds, hangup);
+    await this.#untilEnded(claim.paymentHash, sent, input.waitSeconds ?? DEFAULT_WAIT_SECONDS, hangup);
     const view = newInvoiceView(this.#node.payments.getInvoice(claim.paymentHash));
     const { jit, ...warnings } = inboundNotes(this.#node, view, caller);
     const ofUnpaid = view.status === 'open' && { ...warnings, ...defined({ problem }) };

@@ -25,7 +25,7 @@ export const clientMethods = {
       link: code(['withdrawLink', 'lnurl']).meta({ description: 'Withdraw link: lnurl1… or lnurlw://…' }),
       amountMsat: msat.optional().meta({ description: 'Amount to claim (default: all that the link offers)' }),
       waitSeconds: integer(1, 240)
-        .default(60)
+        .optional()
         .meta({ description: 'Seconds to wait for the payment, 1 to 240 (default: 60)' }),
     }),
     output: newInvoice.omit({ reserveWarning: true }).extend({

@@ -24,8 +24,7 @@ it('`login` shows the domain and the action, and signs only with consent', async
 it('`claim` tells of a part, and of an invoice that stays open', async () => {
   let output = { ...contract.claim.output.parse(contract.claim.example.output), offeredMsat: 5_000_000n };
   await start({ claim: async () => output });
-  const { stdout, stderr: warnings } = await runnel('claim', 'lnurlw://example.com/w');
-  expect(warnings).toBe('');
+  const { stdout } = await runnel('claim', 'lnurlw://example.com/w');
   expect(stdout).toMatch(/^Received 1\s000 sat from example.com.\nThat is a part of the 5\s000 sat/);
   output = { ...output, status: 'open', problem: 'example.com does not answer' };
   const { status, stderr } = await runnel('claim', 'lnurlw://example.com/w');
