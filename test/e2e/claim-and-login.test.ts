@@ -48,10 +48,11 @@ it('a node claims a link and signs in, with the right permissions, and keeps no 
   const login = `keyauth://${host}/${SECRET}?tag=login&k1=${'ab'.repeat(32)}`;
   expect(await runnel(claimer, 'login', login, '--yes')).toMatch(/^status 4/);
   const printed = await runnel(member, 'login', login, '--yes');
-  expect(printed).toBe(`127.0.0.1 has accepted the key ${requests.at(-1)?.searchParams.get('key')}.\n`);
+  expect(printed).toContain(`127.0.0.1 has accepted the key ${requests.at(-1)?.searchParams.get('key')}.\n`);
 
   const files = readdirSync(options.dataDir, { recursive: true, withFileTypes: true }).filter((each) => each.isFile());
-  expect(files.map(({ name }) => name)).toEqual(expect.arrayContaining(['runnel.db', expect.stringMatching(/\.log$/)]));
-  const stored = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1')).join();
+  const paths = [options.logPath, ...files.map(({ parentPath, name }) => join(parentPath, name))];
+  const stored = paths.map((path) => readFileSync(path, 'latin1')).join();
+  expect(stored).toContain(`Withdraw link of ${host}`);
   expect(new RegExp(`${SECRET}|lnurl1`, 'i').exec(stored)?.[0]).toBeUndefined();
 });

@@ -167,6 +167,17 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.seesHeading('Its messages');
   });
 
+  it('names the command for a withdraw link or a login link', async () => {
+    await visitor.fills('Search', 'LNURLW://shop.test/w/1');
+    await visitor.press('Enter');
+    await visitor.sees('This is a withdraw link: runnel claim collects its money.');
+    await visitor.goTo('#/@alice/payments');
+    await visitor.clicks('button', 'Send');
+    await visitor.fills('To', `keyauth://shop.test/?tag=login&k1=${'ab'.repeat(32)}`);
+    await visitor.sees('This is a login link: runnel login signs in with it.');
+    await visitor.press('Escape');
+  });
+
   it("shows a node's invoice as a QR code, and then as paid and as income", async () => {
     await visitor.goTo('#/@bob/invoices');
     await submits(visitor, 'Receive', { Amount: '1200' });

@@ -37,6 +37,8 @@ describe('every verb', () => {
         const example = words.map((word) =>
           word === 'channel.backup' ? backupFile : word.endsWith('.psbt') ? psbtFile : word,
         );
+        // Nobody is there to agree.
+        if (name === 'login') example.push('--yes');
         return {
           name,
           help: await runnel(...verbOf(name), '--help'),

@@ -11,15 +11,17 @@ export const login: CommandOf<'login'> = {
   text: ({ domain, key }) => harmless(`${domain} has accepted the key ${key}.`),
   options: { yes: { help: 'Do not ask whether to sign in at the domain' } },
   // LUD-04, "Wallet to service interaction flow": the user must see the domain and the action first.
-  async answer({ client, progress, input, isConfirmed, json, note, surroundings: { ask } }) {
+  async answer({ client, progress, input, isConfirmed, json, surroundings: { ask, out } }) {
     const { domain, action = 'login' } = loginRequestOf(readLnurl(input.link));
     const purpose = harmless(`${LOGIN_ACTIONS[action]} at ${domain}`);
-    if (isConfirmed) note(`The link is to ${purpose}.\n`);
-    else if (ask === undefined || json) {
+    if (isConfirmed) {
+      if (!json) out(`The link is to ${purpose}.\n`);
+    } else if (ask === undefined || json) {
       const message = `nothing was signed: the link is to ${purpose}, and nobody can be asked`;
       throw new NotDoneError(exitStatus.usage, 'login_unconfirmed', message, 'if that is what you want, add --yes');
-    } else if (!isYes(await ask(`The link is to ${purpose}.\n${WARNING}\nContinue? [y/N] `)))
+    } else if (!isYes(await ask(`The link is to ${purpose}.\n${WARNING}\nContinue? [y/N] `))) {
       throw new NotDoneError(exitStatus.failed, 'login_unconfirmed', 'nothing was signed');
+    }
     return showing(progress, `asking ${domain} …`, () => client.login(input));
   },
 };

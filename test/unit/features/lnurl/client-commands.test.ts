@@ -17,7 +17,7 @@ it('`login` shows the domain and the action, and signs only with consent', async
   expect(await run(args)).toMatchObject({ status: 2, stderr: expect.stringMatching(`${shown}[^]*--yes`) });
   expect(login).not.toHaveBeenCalled();
   expect(await run(args, { ask: async () => 'y' })).toMatchObject({ status: 0 });
-  expect(await run([...args, '--yes'])).toMatchObject({ status: 0, stderr: expect.stringContaining(shown) });
+  expect(await run([...args, '--yes'])).toMatchObject({ status: 0, stdout: expect.stringContaining(shown) });
   expect(login).toHaveBeenCalledTimes(2);
 });
 
