@@ -29,12 +29,16 @@ describe('a server on this machine', () => {
   it('is asked over plain HTTP only if it is listed', async () => {
     const { host, requests } = await startPlainWeb(() => ({ tag: 'withdrawRequest' }));
     const links = [lnurlOf(`http://${host}/w`), `lnurlw://${host}/w`].map(readLnurl);
-    for (const link of links) {
+    for (const [index, link] of links.entries()) {
       const refusal = await webWith({ privateHosts: [] })
         .open(link)
         .catch(withLinkHint)
-        .catch((error: { message: string; hint?: string }) => `${error.message} ${error.hint}`);
-      expect(refusal).toContain('addresses.private_hosts');
+        .catch(
+          (error: { code: string; message: string; hint?: string }) => `${error.code} ${error.message} ${error.hint}`,
+        );
+      expect(refusal).toMatch(
+        new RegExp(`^address_${index === 0 ? 'unusable' : 'forbidden'} .*addresses.private_hosts`),
+      );
     }
     expect(requests).toEqual([]);
     for (const link of links) expect((await webWith().open(link)).fields).toEqual({ tag: 'withdrawRequest' });
