@@ -159,7 +159,7 @@ export function LiveInvoice(props: {
             {formatPrice(price)}, at {formatRate(price)} per bitcoin
           </p>
         )}
-        <p class="wrap">{harmless(description)}</p>
+        <p class="wrap">{harmless(description, 1_300)}</p>
       </div>
       {status === 'open' && (
         <>
