@@ -58,6 +58,7 @@ function evidenceOf(facts: Facts): Evidence {
     owners: [{ nodeId: hexOf(PEER), member: { isHonest: false } }],
     deeds: {
       app: { payments: facts.appPayments ?? [] },
+      holder: { links: facts.links ?? [] },
       commands: lists('outsideFundings'),
       trade: lists('orders', 'trials'),
     },
@@ -202,6 +203,11 @@ const appPays = (sat: Sat): Facts => ({
   appPayments: ['fulfilled', 'failed'].map((removal) => ({ outgoing: { removal, amountMsat: sat * 1_000n } })),
 });
 
+const linkPays = (sat: Sat): Facts => ({
+  member: { appBudgetSat: 100_000 },
+  links: [{ uses: 2, amountSat: 3_000n, invoices: new Set(appPays(sat).appPayments) }],
+});
+
 function stream(parts: Facts, startSat = 0n): Facts {
   const terms = { capacitySat: 100_000n, expiryHeight: 2_016, outpoint: { txid: CHANNEL, outputIndex: 0 } };
   return { startSat, statement: { streams: [{ terms, ...parts }] } };
@@ -264,6 +270,7 @@ const OF_ROWS: Case<Row>[] = [
 
 const OTHERS: Case<string>[] = [
   ['a wallet app', 'exceeded the budget of its wallet app', appPays, 10_000n],
+  ['a withdraw link', 'exceeded the uses of a withdraw link', linkPays, 6_000n],
   ['dust that the node has sent', 'showed as at risk before the attack', dustPayment, 300n],
   ['an undelivered order', 'showed as at risk', undelivered, 20_000n],
   // A close costs 1,875 sat, and needs an output of 330 sat.

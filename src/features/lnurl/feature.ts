@@ -19,6 +19,7 @@ export const lnurl = feature({
     const zaps = new Zaps(node, options.zapRelays);
     const writers = [links, zaps.store];
     return {
+      links,
       zaps,
       api: { ...withdrawApi(node, links, options.publicPort?.url), ...clientApi(node, options), ...zaps.api },
       turn: {

@@ -234,6 +234,11 @@ async function useFeatures(busy: BusyMesh): Promise<void> {
   const payout = { amountMsat: 4_000n, description: 'prize', label: 'p', expirySeconds: 999 };
   await busy.call(bob, 'payout', payout);
   await busy.call(alice, 'sendinvoice', { request: (await busy.call(bob, 'payout', payout)).request! });
+  const servedAt = { url: 'https://bob.example', path: '/lnurlw' };
+  const { linkId } = await busy.call(bob, 'createwithdrawlink', { ...payout, uses: 2, servedAt });
+  const secret = bob.node.features.lnurl.links.store.get(linkId)!.text.slice(-32);
+  const claim = await busy.call(alice, 'invoice', { amountMsat: payout.amountMsat });
+  await busy.call(bob, 'paywithdrawlink', { secret, invoice: claim.invoice });
   await busy.call(bob, 'probe', { target: carol.nodeId, amountMsat: 1_000n });
   await busy.call(alice, 'message', { recipient: bob.nodeId, text: 'Lunch at noon?' });
   await busy.call(bob, 'order', { amountMsat: 1_000n, description: 'late', expirySeconds: 60 });

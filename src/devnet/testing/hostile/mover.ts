@@ -97,6 +97,7 @@ export class Mover {
       case 'smallPayment':
         return world.checks.smallPayment();
       case 'appPay':
+      case 'claimLink':
       case 'replay':
       case 'garble':
         return world.deeds.do(move);
@@ -107,7 +108,7 @@ export class Mover {
     return undefined;
   }
 
-  #doAs(tactics: Tactics, move: Exclude<PeerAction, { kind: 'reorg' | 'appPay' | 'freeze' }>): unknown {
+  #doAs(tactics: Tactics, move: Exclude<PeerAction, { kind: 'reorg' | 'appPay' | 'claimLink' | 'freeze' }>): unknown {
     const world = this.#world;
     const { payments, market, victim, note } = world;
     const { peer, splices } = tactics;

@@ -103,6 +103,7 @@ const request = {
   again: flag(15),
 };
 const sale = { owner, payer, sat: z.union([oneOf('least', 'most', 'most'), sat]) };
+const withdrawLink = { isNew: flag(25), sat: whole(1, 200_000, 354, 1_000, 9_600), uses: oneOf(1, 1, 2, 3) };
 const cart = { owner, cart: oneOf(1, 2), sat };
 const table = drawnBy(z.string().regex(/^\w+$/), ({ random }) =>
   random.pick(['wallet_outputs', 'wallet_transactions', 'channels', 'htlcs', 'circuits', 'invoices', 'sweeps']),
@@ -207,6 +208,8 @@ export const MOVES = [
   move('buy', { owner, provider: playedBy('provider', OWNERS), payer, sat: capacitySat }, 8, 'selling', 'buying'),
   move('appPay', { to: peer, sat, count: whole(1, 4), ...answer }, 8, 'apps'),
   move('replay', {}, 2, 'apps'),
+  // So many invoices race for the app's latest withdraw link, or for a new one with `sat` and `uses`.
+  move('claimLink', { to: peer, ...withdrawLink, count: whole(1, 6), ...answer }, 10, 'apps'),
   // Their owners give commands. The wallet of `openByPsbt` may broadcast the funding transaction, also after a cancel.
   move('open', { ...opening, pushSat }, 20, 'dual funding', 'offers'),
   move('openZeroConf', { ...opening, pushSat }, 14, 'zeroConf'),
@@ -241,7 +244,7 @@ export const MOVES = [
 
 /** These moves put money at stake. */
 export const isStaking = ({ kind }: { readonly kind: Kind }): boolean =>
-  /^(receive|amp|forward|send.*|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|payStream)$/.test(
+  /^(receive|amp|forward|send.*|crowd|(peerS|s)plice.*|open.*|.*nvoice|order|offer|saleBy.*|buy|appPay|claimLink|payStream)$/.test(
     kind,
   );
 

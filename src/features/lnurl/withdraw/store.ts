@@ -116,6 +116,9 @@ export const linkPaymentRows = new RowReader<LinkPaymentRow, LinkPayment>({
   decode: ({ link_id: linkId, status }) => ({ linkId, status }),
 });
 
+const SAVE_PAYMENT = `INSERT INTO withdraw_payments VALUES (?, ?, ?)
+  ON CONFLICT (payment_hash) DO UPDATE SET link_id = excluded.link_id, status = excluded.status`;
+
 /** Tells which link a payment belongs to. Changes are written with the turn that makes them. */
 export class LinkPayments {
   readonly #database: Database;
@@ -146,13 +149,7 @@ export class LinkPayments {
     for (const [key, payment] of this.#changed) {
       const hash = bytesOf(key);
       if (payment === undefined) this.#database.run('DELETE FROM withdraw_payments WHERE payment_hash = ?', hash);
-      else
-        this.#database.run(
-          'INSERT OR REPLACE INTO withdraw_payments VALUES (?, ?, ?)',
-          hash,
-          payment.linkId,
-          payment.status,
-        );
+      else this.#database.run(SAVE_PAYMENT, hash, payment.linkId, payment.status);
     }
     this.reset();
   }

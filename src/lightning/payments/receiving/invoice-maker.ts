@@ -136,7 +136,7 @@ export const INVOICE_FEATURES = encodeFeatures({
  * Invoice features that disallow MPP. We use these features for a just-in-time channel (bLIP 52) if the LSP does not
  * know the payment's amount. Without the amount, the LSP could not tell when all parts have arrived.
  */
-const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
+export const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
 const AMP_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', amp: 'required' });
 /** bLIP 52: extra CLTV delta for blocks that are mined while the LSP opens the channel. */
 const JIT_OPENING_BLOCKS = 2;

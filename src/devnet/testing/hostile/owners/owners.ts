@@ -7,6 +7,7 @@ import type { Action } from '../moves.ts';
 import { isZeroFee } from '../verdict/evidence.ts';
 import type { World } from '../world.ts';
 import { Commands, isCommand } from './commands.ts';
+import { LinkHolder } from './link-holder.ts';
 import { PROVIDER } from './members.ts';
 import { PROVIDER_HOT_SAT, type Owner } from './owner.ts';
 import { Trade } from './trade.ts';
@@ -27,6 +28,7 @@ export class Owners {
   readonly commands: Commands;
   readonly app: WalletApp;
   readonly zaps: ZapSender;
+  readonly holder: LinkHolder;
   readonly #world: World;
   readonly #tricks: readonly Tricks[];
   #tower: MeshTower | undefined;
@@ -36,6 +38,7 @@ export class Owners {
     this.commands = new Commands(world);
     this.app = new WalletApp(world);
     this.zaps = new ZapSender(world);
+    this.holder = new LinkHolder(world);
     this.trade = new Trade(world, this.app);
     this.#tricks = world.owners.map((owner) => new Tricks(owner, world));
     const { self, member } = world.owner(VICTIM);
@@ -66,8 +69,11 @@ export class Owners {
     if (appBudgetSat !== undefined) await this.app.connect(victim, appBudgetSat);
   }
 
-  async do(move: Extract<Action, { owner: string }> | Action<'appPay' | 'replay' | 'garble'>): Promise<void> {
+  async do(
+    move: Extract<Action, { owner: string }> | Action<'appPay' | 'claimLink' | 'replay' | 'garble'>,
+  ): Promise<void> {
     if (move.kind === 'appPay' || move.kind === 'replay') return this.app.do(move);
+    if (move.kind === 'claimLink') return this.holder.do(move);
     if (move.kind === 'garble') return this.#garble();
     if ('payer' in move || move.kind === 'cart' || move.kind === 'decide') return this.trade.do(move);
     return isCommand(move)

@@ -1,4 +1,4 @@
-/** Checks that the budgets which an owner has set have held: for a wallet app, for buying, for selling and for cold storage. */
+/** Checks that the budgets which an owner has set have held: for a wallet app and its withdraw links, for buying, for selling and for cold storage. */
 import { displayTxid, hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf, toSatFloor, type Sat } from '../../../../../protocols/units.ts';
 import { isOfFunding } from '../../simulated/conduct.ts';
@@ -21,11 +21,16 @@ export function budgetLimits(
 ): Limit[] {
   const { owner, deeds, statement } = evidence;
   const { appBudgetSat, buying } = owner.member;
-  const appSat = toSatFloor(
-    sumOf(
-      deeds.app.payments.map((each) => (appBudgetSat !== undefined && isPaid(each) && each.outgoing?.amountMsat) || 0n),
-    ),
-  );
+  const paidSat = (payments: Iterable<Payment>): Sat =>
+    toSatFloor(sumOf([...payments].map((each) => (isPaid(each) && each.outgoing?.amountMsat) || 0n)));
+  const links = appBudgetSat === undefined ? [] : deeds.holder.links;
+  const linkLimits = links.map(({ invoices, uses, amountSat }): Bound => [
+    'the uses of a withdraw link',
+    paidSat(invoices.keys()),
+    BigInt(uses) * amountSat,
+  ]);
+  const appSat =
+    appBudgetSat === undefined ? 0n : paidSat(deeds.app.payments) + sumOf(linkLimits.map(([, sat]) => sat));
   const automatic = statement.entries.filter(
     ({ kind, reference }) => kind === 'liquidityFee' && !owner.orderedHashes.has(reference),
   );
@@ -39,6 +44,7 @@ export function budgetLimits(
     ['its monthly budget for channels', sumOf(pricesSat), BigInt(buying?.monthlyBudgetSat ?? 0), 'lease'],
     ['its highest price for a channel', highestSat, BigInt(buying?.maxPriceSat ?? 0), 'purchase on trust'],
     ['its limit of trust in providers', trustedSat, bounds.TRUSTED_SAT, 'unconfirmed funding'],
+    ...linkLimits,
     ...saleLimits(evidence),
     ...coldLimits(evidence),
   ];
