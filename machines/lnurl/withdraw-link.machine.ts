@@ -34,8 +34,6 @@ type Context = ActorContext<WithdrawLinkData, WithdrawLinkEffect>;
 
 const { step, always } = stepsOf<WithdrawLinkData, WithdrawLinkEffect, WithdrawLinkEvent>();
 
-const usedUp = { guard: 'isUsedUp', target: 'used' } as const;
-const failedTooOften = { guard: 'hasFailedTooOften', target: 'stopped' } as const;
 const ends = { revoke: 'revoked', dataLoss: { target: 'stopped', actions: 'noteDataLoss' } } as const;
 
 /**
@@ -53,7 +51,7 @@ export const withdrawLinkMachine = setup({
     isUsedUp: ({ context: { data } }) => data.paid >= data.uses,
     hasFailedTooOften: ({ context: { data } }) => data.failures >= MAX_FAILURES_PER_USE * data.uses,
     isFull: ({ context: { data } }) => isFull(data),
-    hasRoom: ({ context: { data } }) => !isFull(data),
+    isNotFull: ({ context: { data } }) => !isFull(data),
   },
   actions: {
     pay: always(({ inFlight }) => ({ data: { inFlight: inFlight + 1 }, effects: [{ type: 'pay' }] })),
@@ -81,16 +79,20 @@ export const withdrawLinkMachine = setup({
   states: {
     open: {
       description: 'A use is free, and the node pays the next invoice. (LUD-03, "Wallet to service interaction flow")',
-      always: [usedUp, failedTooOften, { guard: 'isFull', target: 'paying' }],
+      always: [
+        { guard: 'isUsedUp', target: 'used' },
+        { guard: 'hasFailedTooOften', target: 'stopped' },
+        { guard: 'isFull', target: 'paying' },
+      ],
       on: { invoiced: { actions: 'pay' }, expire: 'expired', ...ends },
     },
     paying: {
       description: 'Payments in flight hold every use that is left, or are at their limit. A failure frees its use.',
-      always: [usedUp, { guard: 'hasRoom', target: 'open' }],
+      always: { guard: 'isNotFull', target: 'open' },
       on: ends,
     },
     used: { description: 'Every use is paid.', tags: ['finished'] },
-    revoked: { description: 'The owner has revoked the link.', tags: ['finished'] },
+    revoked: { description: 'The owner has ended the link.', tags: ['finished'] },
     expired: { description: 'The time is over, and not every use was paid before.', tags: ['finished'] },
     stopped: {
       description: 'The node has ended the link, since too many payments failed or its database was an old copy.',
@@ -102,7 +104,7 @@ export const withdrawLinkMachine = setup({
 export type WithdrawLinkState = StateValueFrom<typeof withdrawLinkMachine>;
 
 const isFull = ({ uses, paid, inFlight }: WithdrawLinkData): boolean =>
-  paid + inFlight >= uses || inFlight >= MAX_IN_FLIGHT;
+  inFlight > 0 && inFlight >= Math.min(uses - paid, MAX_IN_FLIGHT);
 
 export const stepWithdrawLink = (
   state: WithdrawLinkState,

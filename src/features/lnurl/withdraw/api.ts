@@ -1,7 +1,6 @@
 /** The API's methods for withdraw links. */
 import { bech32 } from '@scure/base';
 import { fromString } from 'uint8arrays/from-string';
-import { toString } from 'uint8arrays/to-string';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { minOf, toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { defined, seconds } from '../../../api/answers/payments/payment-views.ts';
@@ -14,7 +13,8 @@ import { isAllowed, requireRight } from '../../../api/rights.ts';
 import type { Token } from '../../../api/tokens/token.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import { Hangup } from '../../../common/hangup.ts';
-import { pastedId } from '../../../common/input/clean.ts';
+import { readLnurl } from '../../../common/input/lnurl.ts';
+import { isLnurl } from '../../../common/input/payment-code.ts';
 import { checkAmount } from '../../../lightning/payments/receiving/invoice-maker.ts';
 import { defaultMaxFeeMsat } from '../../../lightning/payments/sending/fee-limit.ts';
 import type { Node } from '../../../node/node.ts';
@@ -106,8 +106,7 @@ async function amountsOf(
 
 /** With `tokenId`, only the links of this token count. */
 function findLink(links: WithdrawLinks, ref: string, tokenId: number | undefined): WithdrawLink {
-  const secret = /\/([\da-f]{32})$/i.exec(urlIn(ref))?.[1];
-  const digits = secret === undefined ? pastedId(ref) : idOfSecret(secret.toLowerCase());
+  const digits = isLnurl(ref) ? idOfSecret(readLnurl(ref).url.pathname.replace(/.*\//, '').toLowerCase()) : ref;
   const candidates = links.store
     .search(digits)
     .filter((link) => tokenId === undefined || link.tokenId === tokenId)
@@ -118,11 +117,6 @@ function findLink(links: WithdrawLinks, ref: string, tokenId: number | undefined
   throw new ApiError('notFound', 'withdraw_link_unknown', message, {
     hint: '`runnel withdrawlink list` shows the links',
   });
-}
-
-function urlIn(ref: string): string {
-  const words = bech32.decodeUnsafe(ref.replace(/^lightning:/i, ''), false)?.words;
-  return words ? toString(bech32.fromWordsUnsafe(words) || new Uint8Array()) : ref;
 }
 
 /** LUD-01. */

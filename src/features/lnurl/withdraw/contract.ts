@@ -8,8 +8,9 @@ import { limitFlags, limitsOfPayment } from '../../../api/contract/payments.ts';
 import { count, hash32, integer, msat, paymentHash, paymentRef, unixSeconds } from '../../../api/fields.ts';
 import { withIso } from '../../../api/iso-times.ts';
 import { method, methodForPrograms } from '../../../api/method.ts';
-import { pastedWord } from '../../../common/input/clean.ts';
+import { pastedId } from '../../../common/input/clean.ts';
 import { publicUrl } from '../../../common/input/own-address.ts';
+import { codeIn, isLnurl } from '../../../common/input/payment-code.ts';
 
 /** The node's public port serves its links below this path. */
 export const WITHDRAW_PATH = '/lnurlw';
@@ -46,9 +47,11 @@ const withdrawLink = z
 
 const linkRef = z
   .string()
-  .max(4_000)
-  .overwrite(pastedWord)
-  .min(4, { error: 'expected a withdraw link, or at least the first 4 digits of its id' })
+  .max(4_000, { abort: true })
+  .overwrite((text) => (/lnurl/i.test(text) ? codeIn(text, ['lnurl']) : pastedId(text)))
+  .refine((text) => /^[\da-f]{4,64}$/.test(text) || isLnurl(text), {
+    error: 'expected a withdraw link, or at least the first 4 digits of its id',
+  })
   .meta({ description: 'The link itself, its id, or the first 4 or more digits of its id' });
 
 const secret = z
@@ -56,6 +59,13 @@ const secret = z
   .toLowerCase()
   .regex(/^[\da-f]{32}$/, { error: 'expected 32 hex digits' })
   .meta({ description: "Last part of the link's URL" });
+
+const origin = z
+  .string()
+  .max(300)
+  .refine((text) => publicUrl.safeParse(text).data === text, {
+    error: 'expected an https URL without a path, such as https://example.com',
+  });
 
 const ID = 'ab12'.repeat(16);
 const SECRET = '5f0c9a1be47d42c8a3e6b7019d2f84c5';
@@ -90,7 +100,7 @@ const newLink = z
     maxFeeMsat: limitsOfPayment.maxFeeMsat,
     label: label.optional().meta({ description: "Private label, which the link's payments get too" }),
     servedAt: z
-      .strictObject({ url: publicUrl, path: z.string().regex(/^(\/[\w.~-]{1,64}){1,16}$/) })
+      .strictObject({ url: origin, path: z.string().regex(/^(\/[\w.~-]{1,64}){1,16}$/) })
       .optional()
       .meta({ description: "Where an app serves the link (default: the node's public port)" }),
   })

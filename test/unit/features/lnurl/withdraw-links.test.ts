@@ -6,7 +6,7 @@ import type { Token } from '../../../../src/api/tokens/token.ts';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
-import type { Input } from '../../../../src/features/all/contract.ts';
+import { contract, type Input } from '../../../../src/features/all/contract.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { secretOf, SERVED_AT, urlOf } from '../../../harness/lnurl/withdraw-links.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
@@ -174,7 +174,8 @@ describe('a withdraw link', () => {
     ['its URL of LUD-17', ({ link }: { link: string }) => urlOf(link).replace('https', 'lnurlw')],
   ])('is revoked by %s', async (_, refOf) => {
     const link = await give();
-    expect(await api(shop).revokewithdrawlink({ link: refOf(link) })).toMatchObject({ status: 'revoked' });
+    const input = contract.revokewithdrawlink.input.parse({ link: refOf(link) });
+    expect(await api(shop).revokewithdrawlink(input)).toMatchObject({ status: 'revoked' });
     await expect(link.claim()).rejects.toThrow('revoked');
   });
 
