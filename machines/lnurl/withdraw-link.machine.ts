@@ -78,7 +78,7 @@ export const withdrawLinkMachine = setup({
   },
   states: {
     open: {
-      description: 'A use is free, and the node pays the next invoice. (LUD-03, "Wallet to service interaction flow")',
+      description: 'A use is free, and the node pays the next invoice.',
       always: [
         { guard: 'isUsedUp', target: 'used' },
         { guard: 'hasFailedTooOften', target: 'stopped' },

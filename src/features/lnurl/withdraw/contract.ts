@@ -137,7 +137,7 @@ export const withdrawMethods = {
         refundOf: '--refund <payment-hash>',
         maxFeeMsat: limitFlags.maxFeeMsat,
       },
-      example: "runnel withdrawlink create 1000 Thanks --uses 5 --expiry 7d",
+      example: 'runnel withdrawlink create 1000 Thanks --uses 5 --expiry 7d',
     },
     example: { input: { amountMsat: '1000000', description: 'Thank you' }, output: example },
   }),

@@ -111,7 +111,7 @@ describe('a payment', () => {
       ['inFlight', 'succeeded'],
       ['payment.succeeded'],
     ]);
-    expect(options.onEnded.mock.calls).toEqual([[planOf(1).paymentHash, undefined]]);
+    expect(options.onEnded.mock.calls).toEqual([[planOf(1).paymentHash, undefined, 'lni1']]);
     const answers = [
       payments.parts.offered(offers[0].reference, htlc(1)),
       payments.parts.refused(offers[0].reference, '', ''),
