@@ -50,7 +50,7 @@ describe('a sequence', () => {
   it('has only possible moves when it is drawn or varied, reads back from its text, and may have any kind of move', () => {
     const [random, kinds] = [new Seeded('variations'), new Set<string>()];
     const guidance = { reached: {}, closeness: {}, moments: [7], cost: 0 };
-    for (let seed = 1; seed <= 200; seed++) {
+    for (let seed = 1; seed <= 300; seed++) {
       const drawn = sequenceOf(seed, FEATURES, seed % 2 === 0 ? FEATURES : []);
       for (const sequence of [drawn, variationOf(drawn, drawn, guidance, FEATURES, random)]) {
         expect(sequence.moves.filter((move) => !isPossible(sequence, move))).toEqual([]);
