@@ -35,7 +35,8 @@ export function zapRelays(
       const target = targetOf(new URL(url));
       const { host } = target;
       if (isExempt(target)) return true;
-      if (isIP(host) !== 0) return isPublicAddress(host);
+      // Listing this machine's own networks is slow, so only the dial checks those.
+      if (isIP(host) !== 0) return isPublicAddress(host, []);
       return isOnionHost(host) ? dialer.hasTor : host.includes('.') && !/\.(?:local|localhost)$/.test(host);
     },
   };

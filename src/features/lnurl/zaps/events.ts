@@ -15,6 +15,8 @@ import { nostrKeyOf } from '../../nwc/nostr-formats.ts';
 export const ZAP_KINDS = { request: 9_734, receipt: 9_735 } as const;
 /** No longer request fits into the 16 kB that Node.js allows for a URL and its headers. */
 export const MAX_REQUEST_BYTES = 16_384;
+/** Anybody can send a request, and one has room for thousands of short words, each of which takes time to check. */
+const MAX_NAMED_RELAYS = 100;
 
 /** Some clients nest their list of relays, against Appendix A. nostr-tools would neither hash nor verify such an event. */
 const requestEvent = z.object({
@@ -74,10 +76,11 @@ export function checkedRequest(text: string, amountMsat: Msat, receiptKey: strin
 export const senderOf = (request: ZapRequest): string | undefined =>
   tagsOf(request, 'anon').length > 0 ? undefined : bech32.encodeFromBytes('npub', bytesOf(request.pubkey));
 
-/** Returns the valid URLs among the request's relays, each once. */
+/** Returns the valid URLs among the request's first relays, each once. */
 export function relaysOf(request: ZapRequest): string[] {
   const words = tagsOf(request, 'relays').flatMap(([, ...values]) => values.flatMap((value) => value.split(/[\s,]+/)));
-  return [...new Set(words.flatMap((word) => relayUrl.safeParse(word).data ?? []))];
+  const named = [...new Set(words)].slice(0, MAX_NAMED_RELAYS);
+  return [...new Set(named.flatMap((word) => relayUrl.safeParse(word).data ?? []))];
 }
 
 export interface PaidZap {

@@ -3,7 +3,6 @@ import { z } from 'zod';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
 import { RowReader } from '../../../common/storage/row-reader.ts';
-import { relayUrl } from '../../nwc/contract.ts';
 
 export const zapMigrations: readonly Migration[] = [
   {
@@ -46,7 +45,8 @@ interface ZapRow {
   readonly request: string;
 }
 
-const relayList = z.array(relayUrl);
+/** `relayUrl` cleans what it reads, and would change or refuse some URLs that it has cleaned before. */
+const relayList = z.array(z.string().refine((url) => /^wss?:/.test(url) && URL.canParse(url)));
 
 export const zapRows = new RowReader<ZapRow, StoredZap>({
   table: 'zaps',

@@ -3,12 +3,13 @@
 import { createHash } from 'node:crypto';
 import { npubEncode } from 'nostr-tools/nip19';
 import { verifyEvent } from 'nostr-tools/pure';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodePayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../../protocols/onion/sphinx.ts';
 import { render } from '../../../../src/cli/topics.ts';
+import { onDamagedRow } from '../../../../src/common/storage/damaged-rows.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
@@ -131,6 +132,21 @@ it('sends no receipt if a part of the payment is lost on chain after the preimag
   await mesh.settle();
   await mesh.runFor(120_000);
   expect([invoice().status, invoice().receivedMsat, relays.dials, numRows()]).toEqual(['paid', totalMsat / 2n, [], 0]);
+});
+
+it('looks at no more than 100 of the relays that a request names', async () => {
+  const { relays, ask, numRows } = await setUp(0);
+  const mayReach = vi.spyOn(relays, 'mayReach');
+  await ask(zapRequestFor(Array.from({ length: 500 }, (_, n) => `localhost:${n + 1}`).concat(A)));
+  expect([mayReach.mock.calls.length, numRows()]).toEqual([100, 0]);
+});
+
+it("takes no stored zap for damaged because of a relay's odd URL", async () => {
+  const { bob, relays, ask, pay } = await setUp();
+  const damaged = vi.fn();
+  onDamagedRow(bob.node.options.database, damaged);
+  await pay(await ask(zapRequestFor([A, "wss://1.2.3.4.5'/"])));
+  expect([damaged.mock.calls, relays.dials]).toEqual([[], [A, "wss://1.2.3.4.5'"]]);
 });
 
 it('signs no damaged request', async () => {
