@@ -62,9 +62,8 @@ export function readLnurl(code: string): Lnurl {
   const [, scheme, rest] = /^(lnurl[a-z]|keyauth):\/*(.*)$/is.exec(text) ?? [];
   const whole = scheme === undefined ? text : `https://${rest}`;
   if (!URL.canParse(whole)) throw unusable('the LNURL holds no valid URL');
-  const url = new URL(whole);
   // LUD-17, "No more bech32-encoding".
-  if (scheme !== undefined && isOnionHost(url.hostname)) url.protocol = 'http:';
+  const url = new URL(scheme !== undefined && isOnionHost(new URL(whole).hostname) ? `http://${rest}` : whole);
   const tag = parameterOf(url, 'tag');
   const tagged = tag === undefined ? undefined : kindOfTag(tag);
   const named = scheme === undefined ? undefined : (SCHEMES[scheme.toLowerCase()] ?? 'otherLink');

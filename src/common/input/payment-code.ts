@@ -142,9 +142,16 @@ const LNURL = /(?<![0-9a-z])lnurl1[0-9a-z]+(?:[\s>]+(?!ln[a-z]{1,4}1)[0-9a-z]+){
 const lnurlsIn = (text: string): string[] =>
   (withoutInvisible(text).toLowerCase().match(LNURL) ?? []).map((run) => {
     const words = run.split(/[\s>]+/);
-    const count = words.findIndex((_, last) => textInLnurl(words.slice(0, last + 1).join('')) !== undefined) + 1;
-    return words.slice(0, count || 1).join('');
+    const [first = ''] = words;
+    return [first, ...likelyCodesOf(words)].find((code) => textInLnurl(code) !== undefined) ?? first;
   });
+
+/** Returns the few runs of words that may be a code in lines, longest first. Its lines are long, except the last one. */
+function likelyCodesOf(words: readonly string[]): string[] {
+  const short = words.findIndex((each, index) => index > 0 && each.length < 20);
+  const end = short < 0 ? words.length : short + 1;
+  return [end, end - 1, end - 2].filter((count) => count > 0).map((count) => words.slice(0, count).join(''));
+}
 
 /** The code goes on in the next word, unless a blank line or another code comes first. */
 const BOLT12 = /(?<![0-9a-z])ln[oirp]1[0-9a-z]+(?:[ \t]*[ \t\n][ \t>]*(?!ln[a-z]{1,4}1)[0-9a-z]+)*/g;
@@ -157,12 +164,8 @@ function bolt12CodesIn(text: string): string[] {
     .replaceAll(/[^\S\n]+/g, ' ')
     .replaceAll(/(?<=[0-9a-z])(?:\+|%2b)[\s>]*(?=[0-9a-z])/g, '');
   return (plain.match(BOLT12) ?? []).map((run) => {
-    const words = run.split(/[\s>]+/);
-    // Lines of a code are long, except the last one.
-    const short = words.findIndex((each, index) => index > 0 && each.length < 20);
-    const end = short < 0 ? words.length : short + 1;
-    const candidates = [end, end - 1, end - 2].filter((count) => count > 0).map((n) => words.slice(0, n).join(''));
-    return candidates.find(hasWholeRecords) ?? words.slice(0, end).join('');
+    const candidates = likelyCodesOf(run.split(/[\s>]+/));
+    return candidates.find(hasWholeRecords) ?? candidates[0] ?? run;
   });
 }
 

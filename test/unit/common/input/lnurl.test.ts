@@ -1,9 +1,12 @@
 /** LNURLs as people paste them, and what `pay` and `decode` say about each kind. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { decodeApi } from '../../../../src/api/answers/payments/decode-api.ts';
-import { loginRequestOf, readLnurl } from '../../../../src/common/input/lnurl.ts';
+import { loginRequestOf, readLnurl, textInLnurl } from '../../../../src/common/input/lnurl.ts';
+import { codeIn } from '../../../../src/common/input/payment-code.ts';
 import { contract } from '../../../../src/features/all/contract.ts';
 import { lnurlOf } from '../../../harness/addresses/lnurl.ts';
+
+vi.mock('../../../../src/common/input/lnurl.ts', { spy: true });
 
 const URL =
   'https://shop.test/Withdraw/AbC123?q=Xy&id=3fc3645b439ce8e7f2553a69e5267081d96dcd340693afabe04be7b0ccd178df';
@@ -33,8 +36,15 @@ it('two different links are not taken for one', () => {
   expect(contract.claim.input.safeParse({ link: `${CODE}\n${lnurlOf(LOGIN)}` }).success).toBe(false);
 });
 
+it.each([1, 20])('words of %i letters after an LNURL cause only a few tests of its checksum', (length) => {
+  vi.mocked(textInLnurl).mockClear();
+  codeIn(`lnurl1${'q'.repeat(1_000)}${` ${'q'.repeat(length)}`.repeat(60)}`, ['lnurl']);
+  expect(vi.mocked(textInLnurl).mock.calls.length).toBeOneOf([1, 2, 3, 4]);
+});
+
 it('a link of LUD-17 to an onion service uses plain HTTP', () => {
   expect(readLnurl('lnurlw://shop.onion/w').url.href).toBe('http://shop.onion/w');
+  expect(readLnurl('lnurlp://shop.onion:443/p').url.href).toBe('http://shop.onion:443/p');
 });
 
 describe('a login link', () => {
