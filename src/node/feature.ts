@@ -46,7 +46,10 @@ export interface Running<Table extends Methods = Methods> {
   attestationReceived?(nodeId: NodeId, message: MessageOf<'channel_attestation'>): void;
   /** Called after a channel has changed, once the change is on disk. */
   channelChanged?(channel: LiveChannel): void;
-  /** Called when the database is proved to be an old copy, which lacks writes from before this start. */
+  /**
+   * Called when the database is proved to be an old copy, which lacks writes from before this start. It runs in a
+   * transaction, and outside a turn.
+   */
   databaseIsStale?(): void;
   /** Called whenever the node has processed all known blocks. */
   chainCurrent?(): void;

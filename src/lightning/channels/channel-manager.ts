@@ -270,6 +270,11 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
     this.#outbox.endTurn(turn);
   }
 
+  /** Returns the channels that the present turn has touched. */
+  touched(): LiveChannel[] {
+    return [...this.#touched.keys()];
+  }
+
   persist(): void {
     const { store } = this.#options;
     this.#indexes.persist();

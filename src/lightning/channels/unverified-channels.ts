@@ -139,11 +139,16 @@ export class UnverifiedChannels {
       .filter((channel) => !isSettled(channel));
     this.#options.database.transaction(() => {
       for (const { index } of uncheckedSinceStart) this.#store.save(index, this.#next(index, { type: 'evidence' }));
+      this.#parts.onStale?.();
     });
     this.#states = this.#store.all();
     this.#uncheckedSinceStart.clear();
     for (const channel of uncheckedSinceStart) if (!isSpent(channel)) this.#alarm(channel);
-    this.#parts.onStale?.();
+  }
+
+  /** Whether the present turn brings the proof that the database is stale. */
+  get isBeingProvedStale(): boolean {
+    return this.#uncheckedSinceStart.size > 0 && this.#parts.channels.touched().some((each) => this.#provesStale(each));
   }
 
   /** Whether there is evidence that the database lacks writes, which a channel's peer has yet to refute. */
@@ -222,7 +227,7 @@ export class UnverifiedChannels {
 
   /** Call this for each channel that a turn changed, once the turn is on disk. */
   changed(channel: LiveChannel): void {
-    if (this.#uncheckedSinceStart.has(channel.index) && showsDataLoss(channel)) this.databaseIsStale();
+    if (this.#provesStale(channel)) this.databaseIsStale();
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
@@ -293,6 +298,10 @@ export class UnverifiedChannels {
       }
     });
     this.#states = this.#store.all();
+  }
+
+  #provesStale(channel: LiveChannel): boolean {
+    return this.#uncheckedSinceStart.has(channel.index) && showsDataLoss(channel);
   }
 
   #channels(): LiveChannel[] {

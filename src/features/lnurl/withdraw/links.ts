@@ -48,14 +48,18 @@ export class WithdrawLinks {
   readonly #node: Node;
   readonly #actors: CodeActors<WithdrawLink, WithdrawLinkEvent, WithdrawLinkEffect>;
   readonly #payments: LinkPayments;
-  /** Only the links that were made before this time can have been read from an old copy of the database. */
-  readonly #startedAtMs: number;
+  /**
+   * Only the links up to this row existed at the start, and can come from an old copy of the database. Their times do not
+   * tell, since the clock of another machine may be behind.
+   */
+  readonly #lastRowAtStart: number;
 
   constructor(node: Node) {
     const { database, clock } = node.options;
     const { inTurnApi } = node.payments;
     this.#node = node;
-    this.#startedAtMs = clock.now();
+    this.#lastRowAtStart =
+      database.get<{ last: number | null }>('SELECT MAX(rowid) AS last FROM withdraw_links')?.last ?? 0;
     this.store = new CodeStore(database, WITHDRAW_LINK_TABLE);
     this.#payments = new LinkPayments(database);
     this.#actors = new CodeActors<WithdrawLink, WithdrawLinkEvent, WithdrawLinkEffect>({
@@ -129,7 +133,9 @@ export class WithdrawLinks {
       try {
         this.#begin(link, invoice, paymentHash, earlier?.linkId === id);
       } catch (error) {
-        if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
+        // The payment may be half begun, so the turn must be discarded. A `RunnelError` would let it commit.
+        if (error instanceof StorageError) throw new Error(error.message, { cause: error });
+        if (!(error instanceof RunnelError)) throw error;
         this.#payments.set(paymentHash, earlier);
         this.#actors.send(id, { type: 'notBegun', problem: error.message });
         throw refusal('notPaid');
@@ -142,21 +148,21 @@ export class WithdrawLinks {
     return this.#payments.get(paymentHash)?.status ?? 'failed';
   }
 
-  /** Stops the links from before this start, since the database is an old copy that may lack their payments. */
+  /**
+   * Stops the links from before this start, since the database is an old copy that may lack their payments. The proof may
+   * come only once, so this must run in the transaction that records it.
+   */
   stopOlder(): void {
-    const { payments, options } = this.#node;
-    const stop = (): void => {
-      for (const { id } of this.store.where("state IN ('open', 'paying') AND created_ms <= ?", this.#startedAtMs))
-        this.#actors.send(id, { type: 'dataLoss' });
-    };
-    payments.inTurnApi
-      .command(stop)
-      .catch((err: unknown) => options.logger.error({ err }, 'withdraw links may pay again: revoke them'));
+    for (const link of this.store.where("state IN ('open', 'paying') AND rowid <= ?", this.#lastRowAtStart)) {
+      const { state, data } = stepWithdrawLink(link.state, link, { type: 'dataLoss' });
+      this.store.save({ ...link, ...data, state });
+    }
   }
 
   persist(): void {
     this.#actors.persist();
     this.#payments.persist();
+    if (this.#node.unverifiedChannels.isBeingProvedStale) this.stopOlder();
   }
 
   reset(): void {
@@ -175,10 +181,11 @@ export class WithdrawLinks {
   }
 
   /** A link ends with its token. It waits while a standby may have taken over with a log that lacks its payments. */
-  #checkMaker({ tokenId, createdAtMs }: WithdrawLink): void {
+  #checkMaker({ id, tokenId }: WithdrawLink): void {
     const { tokens, unverifiedChannels } = this.#node;
     if (tokenId !== undefined && !tokens.isValid({ id: tokenId })) throw refusalIn('revoked');
-    if (createdAtMs <= this.#startedAtMs && unverifiedChannels.isSuspect) throw refusal('unverified');
+    if (unverifiedChannels.isSuspect && this.store.where('id = ? AND rowid <= ?', id, this.#lastRowAtStart).length > 0)
+      throw refusal('unverified');
   }
 
   #begin(link: WithdrawLink, invoice: string, paymentHash: Uint8Array, wasTried: boolean): void {

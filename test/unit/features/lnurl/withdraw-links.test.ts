@@ -1,8 +1,9 @@
 // @module-tag long
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MAX_FAILURES_PER_USE, MAX_IN_FLIGHT } from '../../../../machines/lnurl/withdraw-link.machine.ts';
 import { outputWithoutFunds } from '../../../../src/api/hidden-funds.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
+import { StorageError } from '../../../../src/common/storage/database.ts';
 import { faultsOf } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
@@ -254,12 +255,25 @@ describe('a withdraw link', () => {
     await rest();
     expect(await link.shown()).toMatchObject({ status: 'used', paid: 1, inFlight: 0 });
   });
+
+  it('keeps its use if the disk cannot be read as the payment begins', async () => {
+    const link = await give();
+    const invoice = await invoiceOf();
+    vi.spyOn(shop.node.payments.inTurnApi.payments, 'stateOf').mockImplementationOnce(() => {
+      throw new StorageError('storage_io', 'disk I/O error');
+    });
+    await expect(link.pay(invoice)).rejects.toThrow();
+    await rest();
+    expect(await link.shown()).toMatchObject({ status: 'open', inFlight: 0 });
+    expect(await link.pay(invoice)).toMatchObject({ status: 'succeeded' });
+  });
 });
 
 describe('a withdraw link in an old copy of the database', () => {
-  beforeAll(() => start('sh sa'));
+  beforeEach(() => start('sh sa'));
 
-  it('is stopped once a peer proves the data loss', async () => {
+  /** Returns a link that has been used up, and that the shop finds open when it starts again. */
+  async function forgottenLink(): ReturnType<typeof give> {
     const link = await give();
     const copy = shop.copyDatabase();
     await link.claim();
@@ -267,10 +281,28 @@ describe('a withdraw link in an old copy of the database', () => {
     shop.crash();
     shop.database = copy;
     mesh.allowsHardship = true;
+    return link;
+  }
+
+  it('is stopped once a peer proves the data loss, also on a machine whose clock is behind', async () => {
+    const link = await forgottenLink();
+    shop.clockSkewMs = -3_600_000;
     shop.start();
     await mesh.runFor(60_000);
     await expect(link.claim(hub)).rejects.toThrow('no longer works');
     expect(await link.shown()).toMatchObject({ status: 'stopped', problem: expect.stringContaining('old copy') });
     expect(await (await give()).claim(hub)).toMatchObject({ status: 'succeeded' });
+  });
+
+  it('stays stopped if the node is killed as soon as the proof is on disk', async () => {
+    const link = await forgottenLink();
+    shop.start();
+    await mesh.until('the shop is up', () => shop.isUp);
+    vi.spyOn(shop.node.unverifiedChannels, 'databaseIsStale').mockImplementation(() => shop.crash());
+    await mesh.runFor(30_000);
+    expect(shop.isUp).toBe(false);
+    shop.start();
+    await mesh.runFor(60_000);
+    await expect(link.claim(hub)).rejects.toThrow('no longer works');
   });
 });
