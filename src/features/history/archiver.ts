@@ -87,11 +87,12 @@ async function* entryPortions(node: Node, sums: ArchivedSums, endMs: number): As
   }
 }
 
-/** The tables of tips, wallet apps, zaps, and bought and sold channels name records that their owners still read. */
+/** Tips, wallet apps, zaps, refund links, and bought and sold channels name records that their owners still read. */
 const NAMED_HASHES = `
   SELECT lower(hex(sent_hash)) AS hash FROM tips WHERE sent_hash IS NOT NULL
   UNION ALL SELECT payment_hash FROM nwc_requests WHERE response IS NULL AND payment_hash IS NOT NULL
   UNION ALL SELECT lower(hex(payment_hash)) FROM zaps
+  UNION ALL SELECT lower(hex(refunded_invoice)) FROM withdraw_links WHERE state IN ('open', 'paying')
   UNION ALL SELECT lower(hex(payment_hash)) FROM liquidity_purchases
   UNION ALL SELECT lower(hex(payment_hash)) FROM liquidity_sales`;
 

@@ -9,6 +9,8 @@ import type { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { contract, type Input } from '../../../../src/features/all/contract.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
+import { archiveBefore } from '../../../../src/features/history/archiver.ts';
+import { MemoryArchive } from '../../../harness/books/archive.ts';
 import { secretOf, SERVED_AT, urlOf } from '../../../harness/lnurl/withdraw-links.ts';
 import { meshOf } from '../../../harness/messages/message-mesh.ts';
 import { apiOf, balanceOf, killedDuring, paid } from '../../../harness/offers/offer-mesh.ts';
@@ -266,6 +268,24 @@ describe('a withdraw link', () => {
     await rest();
     expect(await link.shown()).toMatchObject({ status: 'open', inFlight: 0 });
     expect(await link.pay(invoice)).toMatchObject({ status: 'succeeded' });
+  });
+});
+
+describe('a refund link', () => {
+  beforeAll(() => start('as sh'));
+
+  it('keeps its sale out of the archive while it is open', async () => {
+    const { invoice, paymentHash: refundOf } = await api(shop).invoice({ amountMsat: 50_000_000n });
+    await paid(mesh, ann, { invoice });
+    const link = await give({ refundOf, amountMsat: AMOUNT_MSAT });
+    async function archive(): Promise<number> {
+      await rest();
+      await mesh.outcome(archiveBefore(shop.node, new MemoryArchive(), mesh.clock.now()));
+      return (await api(shop).invoices({})).total;
+    }
+    expect(await archive()).toBe(1);
+    expect(await link.claim()).toMatchObject({ status: 'succeeded' });
+    expect(await archive()).toBe(0);
   });
 });
 
