@@ -25,7 +25,7 @@ export async function callLink({ url, isSchemeOpen }: Lnurl, query: Query, web: 
   };
   if (!allowsPlainHttp(url, web.privateHosts)) {
     if (url.protocol !== 'http:' || !isLoopbackHost(url.hostname)) return call(url.href);
-    const message = `the link leads to this machine: to allow that, add ${hostOf(url)} to the setting addresses.private_hosts`;
+    const message = `the link leads to this machine: to allow that, add ${hostOf(url)} to the setting addresses.private_hosts, and restart the node`;
     throw new AddressError('address_unusable', message);
   }
   if (!isSchemeOpen) return call(url.href, url.protocol === 'http:' ? url : undefined);

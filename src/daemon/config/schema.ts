@@ -359,7 +359,7 @@ export const configSchema = z.strictObject({
       privateHosts: list(hostWithAnyPort.toLowerCase(), 64, 'pay.example')
         .default([])
         .describe(
-          'Host names or IP addresses of LNURL-pay servers that may be in a private network, and host:port of such relays for zap receipts; all other private hosts are blocked',
+          'Host names or IP addresses of LNURL servers that may be in a private network, and host:port of such relays for zap receipts; all other private hosts are blocked',
         ),
       trustAnchors: list(trustAnchor, 8, '20326 8 2 E06D44B8…')
         .default([])

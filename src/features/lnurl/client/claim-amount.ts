@@ -26,7 +26,7 @@ export async function amountToClaim(
     const range = `${minMsat === maxMsat ? 'exactly' : `${formatMsat(minMsat)} to`} ${formatMsat(maxMsat)}`;
     throw new ApiError('refused', 'claim_out_of_range', `${host} pays ${range} for this link`, {
       details: { minMsat: String(minMsat), maxMsat: String(maxMsat) },
-      hint: 'choose such an amount, or leave out --amount',
+      hint: minMsat === maxMsat ? 'leave out --amount' : 'choose an amount in that range, or leave out --amount',
     });
   }
   const obstacle = inbound.obstacleTo(wantedMsat);

@@ -17,8 +17,8 @@ export const login: CommandOf<'login'> = {
     if (isConfirmed) {
       if (!json) out(`The link is to ${purpose}.\n`);
     } else if (ask === undefined || json) {
-      const message = `nothing was signed: the link is to ${purpose}, and nobody can be asked`;
-      throw new NotDoneError(exitStatus.usage, 'login_unconfirmed', message, 'if that is what you want, add --yes');
+      const message = `nothing was signed: the link asks you to ${purpose}, which needs your confirmation`;
+      throw new NotDoneError(exitStatus.usage, 'login_unconfirmed', message, 'to confirm, add --yes');
     } else if (!isYes(await ask(`The link is to ${purpose}.\n${WARNING}\nContinue? [y/N] `))) {
       throw new NotDoneError(exitStatus.failed, 'login_unconfirmed', 'nothing was signed');
     }

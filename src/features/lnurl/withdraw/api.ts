@@ -145,7 +145,7 @@ function linkView(link: WithdrawLink, caller: Token | undefined): Output<'revoke
 
 const noPublicPort = (): ApiError =>
   new ApiError('refused', 'public_url_missing', 'wallets cannot reach this node, since public.url is not set', {
-    hint: 'set public.listen and public.url (see docs/payments/zaps-and-links.md), or use `runnel payout`, which needs no web server',
+    hint: 'set public.listen and public.url in runneld.toml and restart the node (see docs/payments/lightning-addresses.md), or use `runnel payout`, which needs no web server',
   });
 
 const feeTakesAll = (totalMsat: Msat): ApiError =>
