@@ -3,7 +3,7 @@ import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } f
 
 /** Each failed payment stays on disk and probes our channels, so whoever has the link may cause only so many. */
 export const MAX_FAILURES_PER_USE = 20;
-/** A payee can hold an HTLC for weeks. One link must not take all HTLC slots of a channel in that way. */
+/** A payee can hold the HTLCs of a payment for weeks, and they take slots in our channels. */
 export const MAX_IN_FLIGHT = 25;
 
 export interface WithdrawLinkData {

@@ -8,7 +8,13 @@ export const lnurl = commands({
   topic: 'links',
   groups: { withdrawlink: 'Make, list and revoke links with which any wallet claims a payment from this node' },
   entries: {
-    createwithdrawlink: { text: renderNewWithdrawLink, showsQr: true },
+    createwithdrawlink: {
+      text: renderNewWithdrawLink,
+      showsQr: true,
+      after: ({ outboundWarning }, { note }) => {
+        if (outboundWarning !== undefined) note(`Warning: ${outboundWarning}.\n`);
+      },
+    },
     withdrawlinks: { text: renderWithdrawLinks },
     revokewithdrawlink: { text: renderWithdrawLink },
     claim,

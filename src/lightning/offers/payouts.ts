@@ -1,7 +1,6 @@
 import { equals } from 'uint8arrays';
 import { payoutMachine, type PayoutState } from '../../../machines/offer/payout.machine.ts';
 import { stepPayout, type PayoutData, type PayoutEffect, type PayoutEvent } from '../../../machines/offer/payout.ts';
-import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import {
   makeRefund,
@@ -18,9 +17,9 @@ import {
 } from '../../../protocols/offer/invoice.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { peerText, type PeerText } from '../../../protocols/wire/peer-text.ts';
-import { StorageError } from '../../common/storage/database.ts';
 import type { Received } from '../onion-messages/types.ts';
 import { PaymentError } from '../payments/errors.ts';
+import { reasonOfRefusal } from '../payments/in-turn-payments.ts';
 import { checkAmount } from '../payments/receiving/invoice-maker.ts';
 import { defaultMaxFeeMsat } from '../payments/sending/fee-limit.ts';
 import { storedText } from '../payments/storage/schema.ts';
@@ -175,8 +174,7 @@ export class Payouts {
         throw new PaymentError('payment_hash_used', 'the invoice has the payment hash of another payment');
       inTurnApi.payments.pay({ tokenId, ...inTurnApi.plan({ invoice: writeBolt12Invoice(invoice), maxFeeMsat }) });
     } catch (error) {
-      if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
-      this.#send(id, { type: 'notBegun', problem: error.message });
+      this.#send(id, { type: 'notBegun', problem: reasonOfRefusal(error) });
       this.#senders.delete(id);
     }
   }

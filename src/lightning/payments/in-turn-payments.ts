@@ -1,6 +1,8 @@
 import type { CircuitData, HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import { RunnelError } from '../../../protocols/errors.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { TurnEvent } from '../../common/runtime/turn.ts';
+import { StorageError } from '../../common/storage/database.ts';
 import type { HeldForwards } from './forwarding/held-forwards.ts';
 import type { InvoiceRegistry } from './receiving/invoice-registry.ts';
 import type { PaymentPlan, PayRequest } from './sending/payment-request.ts';
@@ -44,6 +46,16 @@ export interface InTurnPayments {
   readonly labels: Pick<Labels, 'set'>;
   readonly invoices: Pick<InvoiceRegistry, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
   readonly payments: Pick<PaymentSender, 'pay' | 'stateOf' | 'budgets'>;
+}
+
+/**
+ * Returns why a payment was refused before it began. After any other error the payment may be half begun, so this throws
+ * in a way that discards the turn. A `StorageError` would let the turn commit, as every `RunnelError` does.
+ */
+export function reasonOfRefusal(error: unknown): string {
+  if (error instanceof StorageError) throw new Error(error.message, { cause: error });
+  if (error instanceof RunnelError) return error.message;
+  throw error;
 }
 
 export const isBolt12 = (invoice: string | undefined): invoice is string => invoice?.startsWith('lni1') === true;

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { harmless } from '../../../../protocols/harmless-text.ts';
 import { MAX_MSAT, minOf, type Msat } from '../../../../protocols/units.ts';
 import { kindOfTag, requireLnurlKind } from '../../../common/input/lnurl.ts';
+import { zapIn } from '../../../common/zap-description.ts';
 import { AddressError } from '../../../lightning/payments/addresses/errors.ts';
 import type { Fields } from './web.ts';
 
@@ -49,12 +50,14 @@ export function withdrawTermsOf(url: URL, fields: Fields): WithdrawTerms {
     throw new AddressError('address_bad_answer', `the answer of ${url.host} is not an LNURL-withdraw response`);
   const { callback, k1, defaultDescription: text } = data;
   const description = harmless(Array.from(text.trim()).slice(0, MAX_DESCRIPTION_LENGTH).join(''));
+  // Lists would show a description in the form of a zap's as a zap from the sender that it names.
+  const isUsable = description !== '' && !revealsLink(text, url, k1) && zapIn(description) === undefined;
   return {
     callback,
     k1,
     minMsat: BigInt(Math.max(1, Math.ceil(data.minWithdrawable ?? 0))),
     maxMsat: minOf(BigInt(Math.floor(data.maxWithdrawable)), MAX_MSAT),
-    description: description === '' || revealsLink(text, url, k1) ? `Withdraw link of ${url.host}` : description,
+    description: isUsable ? description : `Withdraw link of ${url.host}`,
     keepsRest: data.balanceCheck !== '',
   };
 }

@@ -2,7 +2,7 @@
 import { bech32 } from '@scure/base';
 import { fromString } from 'uint8arrays/from-string';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { minOf, toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
+import { minOf, sumOf, toMsat, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { defined, seconds } from '../../../api/answers/payments/payment-views.ts';
 import { onlyCandidate } from '../../../api/answers/refs/candidates.ts';
 import { findHash } from '../../../api/answers/refs/find-hash.ts';
@@ -15,6 +15,7 @@ import { formatMsat } from '../../../common/amounts.ts';
 import { Hangup } from '../../../common/hangup.ts';
 import { readLnurl } from '../../../common/input/lnurl.ts';
 import { isLnurl } from '../../../common/input/payment-code.ts';
+import { localChannels } from '../../../lightning/channels/local-channels.ts';
 import { checkAmount } from '../../../lightning/payments/receiving/invoice-maker.ts';
 import { defaultMaxFeeMsat } from '../../../lightning/payments/sending/fee-limit.ts';
 import type { Node } from '../../../node/node.ts';
@@ -23,6 +24,8 @@ import { WITHDRAW_PATH, type withdrawMethods } from './contract.ts';
 import { idOfSecret, type LinkTerms, type WithdrawLinks } from './links.ts';
 import { minMsatOf, refusal } from './refusals.ts';
 import type { WithdrawLink } from './store.ts';
+
+type LinkView = Output<'revokewithdrawlink'>;
 
 /** Whoever finds the link can take the money, so a link that is forgotten must not stay open. */
 const DEFAULT_EXPIRY_SECONDS = 86_400;
@@ -35,6 +38,7 @@ export function withdrawApi(
   publicUrl: string | undefined,
 ): Answers<typeof withdrawMethods> {
   const { options } = node;
+  const view = (link: WithdrawLink, caller: Token | undefined): LinkView => linkView(node, link, caller);
   return {
     async createwithdrawlink(input, caller) {
       const { uses = 1, expirySeconds = DEFAULT_EXPIRY_SECONDS, label, servedAt, refundOf } = input;
@@ -45,18 +49,21 @@ export function withdrawApi(
       const { description = refundOf === undefined ? `Withdrawal from ${new URL(url).host}` : 'Refund' } = input;
       const terms = { baseUrl: url + path, description, uses, expirySeconds, label, tokenId: caller?.id };
       const link = await links.create({ ...terms, ...amounts });
-      return { ...linkView(link, caller), link: lnurlOf(link) };
+      return {
+        ...view(link, caller),
+        link: lnurlOf(link),
+        ...(isAllowed(caller, ['read']) && outboundWarningOf(node, link)),
+      };
     },
     async withdrawlinks({ link, status, since, until, ...page }, caller) {
       const tokenId = isAllowed(caller, ['read']) ? undefined : caller?.id;
-      if (link !== undefined) return { total: 1, links: [linkView(findLink(links, link, tokenId), caller)] };
+      if (link !== undefined) return { total: 1, links: [view(findLink(links, link, tokenId), caller)] };
       const { codes, ...end } = links.store.list(
         defined({ sinceMs: since, untilMs: until, state: status, tokenId, ...page }),
       );
-      return defined({ ...end, links: codes.map((each) => linkView(each, caller)) });
+      return defined({ ...end, links: codes.map((each) => view(each, caller)) });
     },
-    revokewithdrawlink: async ({ link }, caller) =>
-      linkView(await links.revoke(findLink(links, link, caller?.id)), caller),
+    revokewithdrawlink: async ({ link }, caller) => view(await links.revoke(findLink(links, link, caller?.id)), caller),
     async withdrawlinkterms({ secret }) {
       const { text: url, description, amountMsat } = links.payable(secret);
       return { url, description, minMsat: minMsatOf(amountMsat), maxMsat: amountMsat };
@@ -104,6 +111,17 @@ async function amountsOf(
   return { amountMsat, maxFeeMsat: totalMsat - amountMsat, refundOf };
 }
 
+function outboundWarningOf({ channels }: Node, { uses, amountMsat }: WithdrawLink): { outboundWarning?: string } {
+  const [neededMsat, spendableMsat] = [
+    BigInt(uses) * amountMsat,
+    sumOf(localChannels(channels).map((each) => each.spendableMsat)),
+  ];
+  if (neededMsat <= spendableMsat) return {};
+  return {
+    outboundWarning: `the link pays up to ${formatMsat(neededMsat)}, but the node's channels can send only ${formatMsat(spendableMsat)} now`,
+  };
+}
+
 /** With `tokenId`, only the links of this token count. */
 function findLink(links: WithdrawLinks, ref: string, tokenId: number | undefined): WithdrawLink {
   const digits = isLnurl(ref) ? idOfSecret(readLnurl(ref).url.pathname.replace(/.*\//, '').toLowerCase()) : ref;
@@ -122,8 +140,9 @@ function findLink(links: WithdrawLinks, ref: string, tokenId: number | undefined
 /** LUD-01. */
 const lnurlOf = ({ text }: WithdrawLink): string => bech32.encode('lnurl', bech32.toWords(fromString(text)), false);
 
-function linkView(link: WithdrawLink, caller: Token | undefined): Output<'revokewithdrawlink'> {
+function linkView({ tokens }: Node, link: WithdrawLink, caller: Token | undefined): LinkView {
   const { id, state, amountMsat, maxFeeMsat, uses, paid, inFlight, problem, description, label, tokenId } = link;
+  const isOrphan = state === 'open' && tokenId !== undefined && !tokens.isValid({ id: tokenId });
   return defined({
     linkId: id,
     link: caller === undefined || caller.id === tokenId ? lnurlOf(link) : undefined,
@@ -133,7 +152,7 @@ function linkView(link: WithdrawLink, caller: Token | undefined): Output<'revoke
     uses,
     paid,
     inFlight,
-    problem,
+    problem: isOrphan ? 'the link pays nothing, since its token was revoked or has expired' : problem,
     refundOf: link.refundOf && hexOf(link.refundOf),
     description,
     label,

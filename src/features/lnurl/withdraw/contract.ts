@@ -126,7 +126,12 @@ export const withdrawMethods = {
     spends: { done: 'the link was made', shownBy: '`runnel withdrawlink list`' },
     needs: ['pay', 'refund'],
     input: newLink,
-    output: withdrawLink.extend({ link: z.string().meta({ description: 'Link to give to the payee: lnurl1…' }) }),
+    output: withdrawLink.extend({
+      link: z.string().meta({ description: 'Link to give to the payee: lnurl1…' }),
+      outboundWarning: z.string().optional().meta({
+        description: "Present if the node's channels cannot pay all uses now. Needs the `read` permission",
+      }),
+    }),
     cli: {
       args: ['amountMsat', 'description'],
       verb: 'withdrawlink create',

@@ -6,17 +6,18 @@
  */
 import { fromString } from 'uint8arrays/from-string';
 import {
+  MAX_IN_FLIGHT,
   stepWithdrawLink,
   type WithdrawLinkEffect,
   type WithdrawLinkEvent,
 } from '../../../../machines/lnurl/withdraw-link.machine.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
-import { RunnelError } from '../../../../protocols/errors.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { StorageError } from '../../../common/storage/database.ts';
 import { CodeActors } from '../../../lightning/offers/code-actors.ts';
 import { CodeStore } from '../../../lightning/offers/code-store.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
+import { reasonOfRefusal } from '../../../lightning/payments/in-turn-payments.ts';
+import { MAX_PARTS } from '../../../lightning/routing/route-request.ts';
 import type { Node } from '../../../node/node.ts';
 import { readInvoiceFor, refusal, refusalIn, unknownLink } from './refusals.ts';
 import {
@@ -28,6 +29,8 @@ import {
 } from './store.ts';
 
 const SECRET_BYTES = 16;
+/** A payee can force a payment into many parts, and hold them. One link must not take all HTLC slots of a channel. */
+const MAX_HTLCS = 100;
 
 export interface LinkTerms extends Pick<
   WithdrawLink,
@@ -133,12 +136,9 @@ export class WithdrawLinks {
       try {
         this.#begin(link, invoice, paymentHash, earlier?.linkId === id);
       } catch (error) {
-        // The payment may be half begun, so the turn must be discarded. A `RunnelError` would let it commit.
-        if (error instanceof StorageError) throw new Error(error.message, { cause: error });
-        if (!(error instanceof RunnelError)) throw error;
+        this.#actors.send(id, { type: 'notBegun', problem: reasonOfRefusal(error) });
         this.#payments.set(paymentHash, earlier);
-        this.#actors.send(id, { type: 'notBegun', problem: error.message });
-        throw refusal('notPaid');
+        throw refusal(error instanceof PaymentError && error.code === 'refund_exceeds' ? 'refunded' : 'notPaid');
       }
     });
     return paymentHash;
@@ -162,7 +162,7 @@ export class WithdrawLinks {
   persist(): void {
     this.#actors.persist();
     this.#payments.persist();
-    if (this.#node.unverifiedChannels.isBeingProvedStale) this.stopOlder();
+    if (this.#lastRowAtStart > 0 && this.#node.unverifiedChannels.isBeingProvedStale) this.stopOlder();
   }
 
   reset(): void {
@@ -194,9 +194,10 @@ export class WithdrawLinks {
     // The payee chooses the payment hash. That of another payment would tie the link to it, or replace its record.
     const known = inTurnApi.payments.stateOf(paymentHash);
     if (known !== undefined && !(known === 'failed' && wasTried)) throw hashUsed();
+    const maxParts = Math.min(MAX_PARTS, Math.floor(MAX_HTLCS / Math.min(link.uses, MAX_IN_FLIGHT)));
     const plan =
       refundOf === undefined
-        ? inTurnApi.plan({ invoice, maxFeeMsat })
+        ? inTurnApi.plan({ invoice, maxFeeMsat, maxParts })
         : inTurnApi.planRefund(
             { invoice, maxFeeMsat, paymentHash: refundOf, amountMsat: amountMsat + maxFeeMsat },
             tokenId,

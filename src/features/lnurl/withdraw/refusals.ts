@@ -13,6 +13,7 @@ const REASONS = {
   expired: 'This link has expired.',
   stopped: 'This link no longer works. Ask its issuer for a new one.',
   unverified: 'The issuer of this link is recovering from an outage. Try again later.',
+  refunded: 'Another refund of this payment is paid or under way, so this link cannot pay.',
   notPaid: 'The invoice could not be paid. Nothing was used up: try again later, or ask the issuer of this link.',
 } as const;
 

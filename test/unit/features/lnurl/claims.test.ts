@@ -73,6 +73,7 @@ describe('a claim', () => {
     ['withdraw\u001b[2J', 'withdraw\ufffd[2J'],
     [`Voucher ${SECRET.toUpperCase()}`, 'Withdraw link of shop.test'],
     ['Again at LNURL1DP68GURN8GHJ7', 'Withdraw link of shop.test'],
+    [`Zap from npub1${'q'.repeat(58)} to a@b.example: Hi`, 'Withdraw link of shop.test'],
     ['Ticket thesecretofthecallback', 'Withdraw link of shop.test'],
   ])('stores the description %j as %j', async (defaultDescription, description) => {
     terms = { defaultDescription, k1: 'thesecretofthecallback' };

@@ -182,6 +182,24 @@ describe('a withdraw link', () => {
     await expect(link.claim()).rejects.toThrow('revoked');
   });
 
+  it('warns whoever may read if the channels cannot pay all uses', async () => {
+    const terms = { amountMsat: 50_000_000n, uses: 4 };
+    expect(await give({ ...terms, uses: 1 })).not.toHaveProperty('outboundWarning');
+    expect((await give(terms)).outboundWarning).toMatch(/pays up to 200\s000 sat, but/);
+    const token = await tokenOf({ can: ['pay'], budgetSat: 1_000_000n });
+    expect(await give(terms, token)).not.toHaveProperty('outboundWarning');
+  });
+
+  it.each([
+    [1, 16],
+    [1_000, 4],
+  ])('with %i uses splits a payment into at most %i parts', async (uses, maxParts) => {
+    const pay = vi.spyOn(shop.node.payments.inTurnApi.payments, 'pay');
+    await (await give({ uses })).claim();
+    expect(pay.mock.calls).toMatchObject([[{ search: { maxParts } }]]);
+    pay.mockRestore();
+  });
+
   it('needs a URL', async () => {
     await expect(give({ servedAt: undefined })).rejects.toMatchObject({ code: 'public_url_missing' });
   });
@@ -196,6 +214,7 @@ describe('a withdraw link', () => {
     expect(await first.shown()).toMatchObject({ status: 'open', problem: expect.stringContaining('budget') });
     await api(shop).revoketoken({ token: token.name });
     await expect(first.terms()).rejects.toThrow('revoked');
+    expect((await first.shown()).problem).toContain('its token was revoked');
   });
 
   it('is hidden from other tokens', async () => {
@@ -221,7 +240,7 @@ describe('a withdraw link', () => {
     const [first, second] = [await give({ refundOf }, token), await give({ refundOf }, token)];
     expect(first).toMatchObject({ amountMsat: 2_322_000n, maxFeeMsat: 23_000n, refundOf });
     const { paymentHash } = await first.claim();
-    await expect(second.claim()).rejects.toThrow('could not be paid');
+    await expect(second.claim()).rejects.toThrow('Another refund of this payment');
     const { feeMsat, ...payment } = await api(shop).payment({ paymentHash });
     expect(payment).toMatchObject({ refundOf, tokenId: token.id });
     const { invoices } = await api(shop).invoices({ paymentHash: refundOf });
