@@ -1,5 +1,4 @@
 /** Offers one event to one relay that a zap's sender has named. */
-import type { NostrEvent } from 'nostr-tools/pure';
 import type { Tasks } from '../../../common/runtime/tasks.ts';
 import { hasEvent, listIn, quoted } from '../../nwc/nostr-formats.ts';
 import type { NostrTransport } from '../../nwc/transport.ts';
@@ -21,7 +20,12 @@ export interface Outcome {
 }
 
 /** Never rejects. The socket is closed when this resolves, which it also does when `tasks` stop. */
-export function offerEvent(relays: ZapRelays, tasks: Tasks, url: string, event: NostrEvent): Promise<Outcome> {
+export function offerEvent(
+  relays: ZapRelays,
+  tasks: Tasks,
+  url: string,
+  event: { readonly id: string },
+): Promise<Outcome> {
   return new Promise((resolve) => {
     let numMessages = 0;
     let cancelTimer = (): void => {};

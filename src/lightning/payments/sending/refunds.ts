@@ -70,7 +70,7 @@ export class Refunds {
     const returned = decodeInvoice(request.invoice);
     if (this.#isBegun(returned.paymentHash, paymentHash)) return undefined;
     const liquidityFeeMsat = this.#options.liquidityFeeMsat(paymentHash);
-    const leftMsat = this.#leftMsat(invoice);
+    const leftMsat = this.#leftMsat(paymentHash, invoice);
     const takenMsat = request.amountMsat ?? leftMsat;
     const neededMsat = returned.amountMsat ?? takenMsat;
     if (leftMsat < 1n || takenMsat > leftMsat || neededMsat > takenMsat)
@@ -95,13 +95,13 @@ export class Refunds {
 
   /** Returns `wantedMsat`, or all that may still be refunded. Throws `PaymentError` if less is left. */
   refundableMsat(paymentHash: Uint8Array, wantedMsat: Msat | undefined, tokenId: number | undefined): Msat {
-    const leftMsat = this.#leftMsat(this.#invoiceOf(paymentHash, tokenId));
+    const leftMsat = this.#leftMsat(paymentHash, this.#invoiceOf(paymentHash, tokenId));
     const takenMsat = wantedMsat ?? leftMsat;
     if (leftMsat < 1n || takenMsat > leftMsat) throw exceeds(takenMsat, leftMsat);
     return takenMsat;
   }
 
-  #leftMsat({ data: { paymentHash, receivedMsat } }: StoredInvoice): Msat {
+  #leftMsat(paymentHash: Uint8Array, { data: { receivedMsat } }: StoredInvoice): Msat {
     const liquidityFeeMsat = this.#options.liquidityFeeMsat(paymentHash);
     const transferredMsat = this.#options.invoices.transfers.transferredMsat(paymentHash);
     return (incomeMsatOf({ receivedMsat, liquidityFeeMsat, transferredMsat }) ?? 0n) - this.#refundedMsat(paymentHash);
