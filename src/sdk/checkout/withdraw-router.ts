@@ -35,10 +35,12 @@ export function withdrawRouter(
     });
   }
 
+  /** `k1` is not checked, since it only repeats the secret in the path. */
   async function callback(secret: string, { query }: PublicRequest): Promise<Answer> {
     const [invoice = '', another] = query.getAll('pr');
     if (invoice === '' || another !== undefined) return refusal(400, 'Expected one invoice, in the parameter pr.');
     await node.paywithdrawlink({ secret, invoice }, AbortSignal.timeout(NODE_TIMEOUT_MS));
+    lastProblem = undefined;
     return jsonAnswer(200, { status: 'OK' });
   }
 

@@ -1,8 +1,9 @@
 /** A shop refunds an order by a withdraw link that its own app serves. */
 // @module-tag long
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { startMesh, type TestMesh, type TestNode } from '../../../../src/devnet/testing/testing.ts';
 import { checkout, type Checkout, type CheckoutOptions } from '../../../../src/sdk/checkout/checkout.ts';
+import { withdrawRouter } from '../../../../src/sdk/checkout/withdraw-router.ts';
 import { urlOf } from '../../../harness/lnurl/withdraw-links.ts';
 
 let mesh: TestMesh;
@@ -78,6 +79,19 @@ it('tells the developer and not the wallet why the node refuses', async () => {
   const routes = open({ token: 'a'.repeat(64), onProblem: ({ message }) => problems.push(message) });
   expect(await json(url, routes)).toEqual({ status: 'ERROR', reason: expect.not.stringMatching(/token|127/) });
   expect(problems).toEqual([expect.stringContaining('token')]);
+});
+
+it('reports a problem again that has come back', async () => {
+  const [onProblem, paywithdrawlink] = [vi.fn(), vi.fn().mockRejectedValue(new Error('down'))];
+  const router = withdrawRouter({ paywithdrawlink } as never, '', onProblem);
+  const claim = () =>
+    router({ path: `/${'0'.repeat(32)}/callback`, query: new URLSearchParams('pr=a'), address: undefined });
+  await claim();
+  await claim();
+  paywithdrawlink.mockResolvedValueOnce({});
+  await claim();
+  await claim();
+  expect(onProblem).toHaveBeenCalledTimes(2);
 });
 
 it('refuses a URL that would expose the link', () => {
