@@ -13,6 +13,7 @@ import { hasFeature } from '../../protocols/wire/features.ts';
 import { lostChannelEntry } from '../api/answers/events/feed-events.ts';
 import { streamEvent } from '../api/answers/trade/stream-views.ts';
 import type { BlockRef } from '../bitcoin/chain/chain.ts';
+import { during } from '../common/runtime/activity.ts';
 import type { TurnHandlers } from '../common/runtime/dispatcher.ts';
 import { StorageError } from '../common/storage/database.ts';
 import type { BlockHandlers } from '../lightning/chain/chain-follower.ts';
@@ -357,9 +358,9 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
 export function networkHandlers(parts: NodeParts): NetworkHandlers {
   const { peers, gossip, backlog, isKept } = parts;
   return {
-    onPeerConnected: (nodeId, info) => peers.linkUp(nodeId, info),
+    onPeerConnected: (nodeId, info) => during('a peer connecting', () => peers.linkUp(nodeId, info)),
     onPeerAddress: (nodeId, address) => peers.addressSaid(nodeId, address),
-    onPeerDisconnected: (nodeId, reason) => peers.linkDown(nodeId, reason),
+    onPeerDisconnected: (nodeId, reason) => during('a peer disconnecting', () => peers.linkDown(nodeId, reason)),
     onMessage(nodeId, bytes) {
       peers.message(nodeId, bytes);
       const pause = both(backlog.waitFor(nodeId), gossip.waitFor(nodeId));
@@ -368,7 +369,7 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
       if (pause !== undefined || parts.options.network.queuedBytes(nodeId) > 0) peers.linkBusy(nodeId);
       return pause;
     },
-    onGossip: (message, from) => gossip.onGossip(message, from),
+    onGossip: (message, from) => during('gossip', () => gossip.onGossip(message, from)),
     onGossipDistrusted: (nodeId) => keepsMisbehavingPeer(parts, nodeId),
     isKept,
     isSought: (nodeId) => peers.isSought(nodeId),

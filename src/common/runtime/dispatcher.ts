@@ -11,6 +11,7 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Database } from '../storage/database.ts';
 import { UndoneWriteError } from '../storage/errors.ts';
+import { currentActivity, during, type Activity } from './activity.ts';
 import {
   ActorFaultError,
   type ChannelTurnEvent,
@@ -55,6 +56,8 @@ export class TurnDiscardedError extends RunnelError {
 
 interface Work {
   readonly run: (turn: Turn) => void;
+  /** The activity that queued this work. */
+  readonly activity: Activity | undefined;
   /**
    * Tells the code that queued this work that the turn was rolled back. If this callback is absent, nobody else can
    * retry the work, so the dispatcher itself retries it once.
@@ -115,7 +118,7 @@ export class Dispatcher {
   }
 
   submit(event: TurnEvent): void {
-    this.#enqueue({ run: (turn) => turn.dispatch(event), isBarrier: true });
+    this.#enqueue({ run: (turn) => turn.dispatch(event), activity: currentActivity(), isBarrier: true });
   }
 
   /**
@@ -123,7 +126,7 @@ export class Dispatcher {
    * events to dispatch.
    */
   run(work: (turn: Turn) => void): void {
-    this.#enqueue({ run: work });
+    this.#enqueue({ run: work, activity: currentActivity() });
   }
 
   /**
@@ -155,7 +158,8 @@ export class Dispatcher {
         }
         turn.afterCommit(() => resolve(result));
       };
-      this.#enqueue({ run, mayWait, isUrgent, discarded: (error) => reject(new TurnDiscardedError(error)) });
+      const discarded = (error: unknown): void => reject(new TurnDiscardedError(error));
+      this.#enqueue({ run, activity: currentActivity(), mayWait, isUrgent, discarded });
     });
   }
 
@@ -188,7 +192,8 @@ export class Dispatcher {
     while (this.#queue.length > 0 && !this.#stopped) {
       const works = this.#takeTurn();
       const isBusy = this.#queue.length > 0 && works[0]?.isRetry !== true;
-      if (this.#options.database.reading(() => this.#runTurn(handlers, works)) && !isBusy) continue;
+      const run = (): boolean => this.#options.database.reading(() => this.#runTurn(handlers, works));
+      if (during('the commit and effects of a turn', run) && !isBusy) continue;
       // Yield to the event loop so that the turn's messages can be sent. This also avoids a busy loop when every turn
       // fails, for example on a full disk.
       this.#scheduleDrain();
@@ -234,9 +239,11 @@ export class Dispatcher {
     };
     const participants = [channels, payments, ...others];
     try {
-      for (const { run } of works) {
-        run(turn);
-        settle();
+      for (const { run, activity = 'other events of a turn' } of works) {
+        during(activity, () => {
+          run(turn);
+          settle();
+        });
       }
       for (const participant of [payments, channels]) {
         participant.endTurn?.(turn);

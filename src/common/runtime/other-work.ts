@@ -1,3 +1,5 @@
+import { currentActivity, during } from './activity.ts';
+
 /**
  * The real `setImmediate` of Node.js. Unlike the global function, it keeps working when a test fakes the timers. We
  * look it up at run time, because this file also runs in browsers, where `node:timers` cannot be imported.
@@ -9,11 +11,12 @@ let waiting = 0;
 /** Yields to the event loop. Resolves immediately in a browser worker, which has no other tasks to yield to. */
 export function letOthersWork(): Promise<void> {
   if (!('setImmediate' in globalThis)) return Promise.resolve();
+  const activity = currentActivity();
   waiting += 1;
   return new Promise((resolve) => {
     (realImmediate ?? globalThis.setImmediate)(() => {
       waiting -= 1;
-      resolve();
+      during(activity, resolve);
     });
   });
 }

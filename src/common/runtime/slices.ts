@@ -1,3 +1,5 @@
+import { currentActivity, during } from './activity.ts';
+
 /**
  * Work whose length depends on the number of channels is written as a generator. It yields after each small step, such
  * as loading one channel or signing one transaction, at a point where other code may run.
@@ -15,11 +17,12 @@ export async function inSlices<Result>(
   schedule: (run: () => void) => void,
   signal?: AbortSignal,
 ): Promise<Result> {
+  const activity = currentActivity();
   for (let count = 1; ; count++) {
     const step = steps.next();
     if (step.done === true) return step.value;
     if (count % STEPS_PER_SLICE !== 0) continue;
-    await new Promise<void>((resolve) => schedule(resolve));
+    await new Promise<void>((resolve) => schedule(() => during(activity, resolve)));
     signal?.throwIfAborted();
   }
 }

@@ -1,3 +1,4 @@
+import { during } from './activity.ts';
 import type { Clock } from './clock.ts';
 
 type Work = () => void;
@@ -47,7 +48,7 @@ export class Tasks {
    * this timer is later replaced by another timer with the same `name`, the cancel function cancels the new timer.
    */
   after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
-    this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
+    this.#set(name, this.#clock.now() + delayMs, delayMs, work, () => this.#run(work));
     return () => this.cancel(name);
   }
 
@@ -58,7 +59,8 @@ export class Tasks {
   at(name: string, atMs: number, work: Work): void {
     if (this.timeOf(name) === atMs) return;
     const delayMs = Math.min(Math.max(0, atMs - this.#clock.now()), LONGEST_WAIT_MS);
-    this.#set(name, atMs, delayMs, () => (this.#clock.now() < atMs ? this.at(name, atMs, work) : this.#run(work)));
+    const onDue = (): void => (this.#clock.now() < atMs ? this.at(name, atMs, work) : this.#run(work));
+    this.#set(name, atMs, delayMs, work, onDue);
   }
 
   /**
@@ -67,11 +69,12 @@ export class Tasks {
    */
   repeat(intervalMs: number, work: () => void | Promise<void>): void {
     const again = (): void => this.repeat(intervalMs, work);
-    this.after(intervalMs, () => {
+    const once = (): void => {
       const running = work();
       if (running instanceof Promise) void running.then(again);
       else again();
-    });
+    };
+    this.#set(Symbol(), this.#clock.now() + intervalMs, intervalMs, work, () => this.#run(once));
   }
 
   /** Resolves after `delayMs`, or earlier if `stop` is called. */
@@ -108,12 +111,12 @@ export class Tasks {
     this.#onStop.clear();
   }
 
-  #set(name: string | symbol, atMs: number, delayMs: number, onDue: () => void): void {
+  #set(name: string | symbol, atMs: number, delayMs: number, work: Work, onDue: () => void): void {
     if (this.isStopped) return;
     this.cancel(name);
     const cancel = this.#clock.setTimer(delayMs, () => {
       this.#timers.delete(name);
-      onDue();
+      during(work, onDue);
     });
     this.#timers.set(name, { atMs, cancel });
   }

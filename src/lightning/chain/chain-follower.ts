@@ -1,4 +1,5 @@
 import type { Block, BlockRef, Chain, ChainEvent } from '../../bitcoin/chain/chain.ts';
+import { during } from '../../common/runtime/activity.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { TurnDiscardedError, type Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
@@ -144,8 +145,8 @@ export class ChainFollower {
     }
     if (this.#skipped.length > 0) await this.#takeSkipped(handlers);
     await this.#process(event);
-    if (event.type === 'blockConnected') handlers.onBlock(event.block);
-    else handlers.onBlockGone(event.block);
+    if (event.type === 'blockConnected') during('a block', () => handlers.onBlock(event.block));
+    else during('a block', () => handlers.onBlockGone(event.block));
   }
 
   async #process(event: ChainEvent): Promise<void> {
@@ -169,7 +170,7 @@ export class ChainFollower {
   #becomeCurrent({ onCurrent }: BlockHandlers): void {
     if (this.#isCurrent) return;
     this.#isCurrent = true;
-    onCurrent();
+    during('a block', onCurrent);
   }
 
   /**
@@ -180,7 +181,7 @@ export class ChainFollower {
   async #inLastingTurn<Result>(work: (turn: Turn) => Result): Promise<Result> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#options.dispatcher.inTurn(work, { isUrgent: true });
+        return await during('a block', () => this.#options.dispatcher.inTurn(work, { isUrgent: true }));
       } catch (error) {
         if (!(error instanceof TurnDiscardedError) || attempt === MAX_ATTEMPTS) throw error;
       }

@@ -6,6 +6,7 @@ import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, type Message, type MessageOf, type StreamMessage } from '../../../protocols/wire/messages.ts';
 import { peerText, printable, type PeerText } from '../../../protocols/wire/peer-text.ts';
 import { printableText } from '../../../protocols/wire/text.ts';
+import { during } from '../../common/runtime/activity.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -76,6 +77,10 @@ export class PeerRouter implements PeerHandlers {
   }
 
   onMessage(nodeId: NodeId, message: Message, bytes: Uint8Array): void {
+    during(`peer message ${message.type}`, () => this.#route(nodeId, message, bytes));
+  }
+
+  #route(nodeId: NodeId, message: Message, bytes: Uint8Array): void {
     switch (message.type) {
       case 'channel_announcement':
       case 'channel_update':
