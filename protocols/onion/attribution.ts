@@ -82,7 +82,7 @@ export function attribute(
   const um = deriveKey('um', sharedSecret);
   const covered = coveredBytes(packet);
   for (let column = 0; column < MAX_HOPS; column++)
-    data.set(hmacSha256(um, covered(data, column)).subarray(0, WORD), rowAt(0) + column * WORD);
+    data.set(hmacSha256(um, covered(data, column)).slice(0, WORD), rowAt(0) + column * WORD);
   xorStream(deriveKey('ammagext', sharedSecret), data);
   return data;
 }

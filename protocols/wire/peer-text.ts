@@ -28,10 +28,10 @@ export function peerText<const Values extends readonly Value[]>(
   words: TemplateStringsArray,
   ...values: Values & { readonly [Place in keyof Values]: Fixed<Values[Place]> }
 ): PeerText {
-  return String.raw(
-    { raw: words },
-    ...values.map((value) => (value instanceof Uint8Array ? hexOf(value) : value)),
-  ) as PeerText;
+  let text = words[0];
+  for (const [place, value] of values.entries())
+    text += `${value instanceof Uint8Array ? hexOf(value) : value}${words[place + 1]}`;
+  return text as PeerText;
 }
 
 export const joined = <Name extends string>(

@@ -26,6 +26,21 @@ const UPDATED = /^\s*UPDATE (?:OR \w+ )?(\w+)/;
 const INSERTED = /^\s*INSERT INTO (\w+)/;
 const WRITES = /^\s*(?:INSERT|UPDATE|DELETE|REPLACE|WITH)\b/;
 
+const HAS_NOTED_KEY = '(c.k0_u64, c.k1_u64, c.k2_u64) = (n.k0_u64, n.k1_u64, n.k2_u64)';
+/** Only the first note of a row has the bytes that its stored checksum covers. */
+const UPDATED_ROWS = `SELECT note, old, coalesce(
+    (SELECT checksum FROM row_checksums c WHERE c.list = n.list AND ${HAS_NOTED_KEY}),
+    (SELECT checksum FROM row_checksums c WHERE c.list = n.list || '${LAZY}' AND ${HAS_NOTED_KEY})) AS checksum
+  FROM (SELECT min(rowid) AS note, * FROM changed_rows GROUP BY list, k0_u64, k1_u64, k2_u64) n WHERE old NOT NULL`;
+const NOTED_ENTRY = `SELECT n.list AS name, ${ENTRY_ID} AS id FROM changed_rows n
+  LEFT JOIN row_checksums c ON c.list IN (n.list, n.list || '${LAZY}') AND ${HAS_NOTED_KEY} WHERE n.rowid = ?`;
+
+interface UpdatedRow {
+  readonly note: number;
+  readonly old: Uint8Array;
+  readonly checksum: number | null;
+}
+
 interface Changes {
   /** The tables that have changed. */
   readonly names: readonly string[];
@@ -217,18 +232,20 @@ export class ChecksummedDatabase implements Database {
   }
 
   #changed(): Changes {
-    const rows = this.all<{ name: string; note: number; id: string; old: Uint8Array | null; checksum: number | null }>(
-      `SELECT n.list AS name, n.note, n.old, c.checksum, ${ENTRY_ID} AS id
-         FROM (SELECT min(rowid) AS note, * FROM changed_rows GROUP BY list, k0_u64, k1_u64, k2_u64) n
-         LEFT JOIN row_checksums c ON n.old NOT NULL AND c.list IN (n.list, n.list || '${LAZY}')
-           AND (c.k0_u64, c.k1_u64, c.k2_u64) = (n.k0_u64, n.k1_u64, n.k2_u64)`,
-    );
-    const damaged = rows.flatMap(({ note, id, old, checksum }) => {
-      const difference = checksum === null ? 0 : crcOf(old ?? '') ^ checksum;
-      return difference === 0 ? [] : { note, id, difference };
-    });
-    const withoutEntry = rows.flatMap(({ name, old, checksum }) => (old !== null && checksum === null ? name : []));
-    return { names: [...new Set(rows.map(({ name }) => name))], damaged, withoutEntry };
+    const names = namesOf(this, 'SELECT DISTINCT list AS name FROM changed_rows');
+    const damaged: Changes['damaged'][number][] = [];
+    const withoutEntry: string[] = [];
+    if (names.length === 0) return { names, damaged, withoutEntry };
+    for (const { note, old, checksum } of this.all<UpdatedRow>(UPDATED_ROWS)) {
+      const difference = checksum === null ? undefined : crcOf(old) ^ checksum;
+      if (difference === 0) continue;
+      const [{ name, id }] = this.all<{ name: string; id: string }>(NOTED_ENTRY, note) as [
+        { name: string; id: string },
+      ];
+      if (difference === undefined) withoutEntry.push(name);
+      else damaged.push({ note, id, difference });
+    }
+    return { names, damaged, withoutEntry };
   }
 
   #writeChecksums({ names, damaged }: Omit<Changes, 'withoutEntry'>): void {

@@ -46,6 +46,12 @@ const KEY_PLACES = [0, 1, 2] as const;
 const triggerNameOf = (table: string, rule: ChecksumRule): string =>
   `${TRIGGER_PREFIX}${table}_${crcOf(JSON.stringify(rule)) >>> 0}`;
 
+/** Spells out `x IN (a, b, c)`. For such a list, SQLite would build a temporary table each time that a trigger fires. */
+const asComparisons = (condition: string): string =>
+  condition.replaceAll(/(\w+\.\w+) IN \(('\w+'(?:, '\w+')+)\)/g, (_, column: string, list: string) => {
+    return `(+${column} = ${list.replaceAll(', ', ` OR +${column} = `)})`;
+  });
+
 /** The SQL of this class calls the table `t`, and a row of `row_checksums` or `changed_rows` `c`. */
 export class CoveredTable {
   readonly name: string;
@@ -127,8 +133,9 @@ export class CoveredTable {
     return KEY_PLACES.map((place) => this.#keyAt(place, row)).join();
   }
 
+  /** With `concat()` in a trigger, SQLite would copy each page that the statement writes, in case the function fails. */
   #bytesOf(row: string): string {
-    return `CAST(concat(${this.columns.map((column) => `${row}."${column}"`).join(", ',', ")}) AS BLOB)`;
+    return `CAST(${this.columns.map((column) => `ifnull(${row}."${column}", '')`).join(" || ',' || ")} AS BLOB)`;
   }
 
   #keyAt(place: number, row: string): string {
@@ -143,18 +150,21 @@ export class CoveredTable {
       `INSERT INTO changed_rows SELECT '${name}', ${this.keyOf(row)}, ${old}`;
     const valuesOf = (row: string): string => `(${columns.map((column) => `${row}."${column}"`).join()})`;
     const isChanged = this.#rule.columns ? ` AND ${valuesOf('OLD')} IS NOT ${valuesOf('NEW')}` : '';
-    const hasEntry = (row: string): string => `EXISTS (SELECT 1 FROM row_checksums
-      WHERE list IN ('${name}', '${name}${LAZY}') AND (k0_u64, k1_u64, k2_u64) = (${this.keyOf(`+${row}`)}))`;
-    const hasRow = `EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}) AND ${this.isCovered()})`;
+    const isCovered = (row: string): string => asComparisons(this.isCovered(row));
+    const isIn = (list: string, row: string): string =>
+      `EXISTS (SELECT 1 FROM row_checksums WHERE (list, k0_u64, k1_u64, k2_u64) = ('${list}', ${this.keyOf(`+${row}`)}))`;
+    const hasEntry = (row: string): string =>
+      this.hasLazyRows ? `(${isIn(name, row)} OR ${isIn(name + LAZY, row)})` : isIn(name, row);
+    const hasRow = `EXISTS (SELECT 1 FROM ${name} t WHERE (${this.keyOf()}) = (${this.keyOf('NEW')}) AND ${isCovered('t')})`;
     // A damaged key parts a row from its entry. An upsert would then add a second row at the original key, or overwrite
     // the row at the damaged key. A delete would leave the entry.
     return `
       ${trigger}_missing BEFORE INSERT ON ${name} WHEN ${hasEntry('NEW')} <> ${hasRow} BEGIN ${note('NEW', "x''")}; END;
-      ${trigger} AFTER INSERT ON ${name} WHEN ${this.isCovered('NEW')} BEGIN ${note('NEW')}; END;
-      ${trigger}_delete AFTER DELETE ON ${name} WHEN ${this.isCovered('OLD')}
+      ${trigger} AFTER INSERT ON ${name} WHEN ${isCovered('NEW')} BEGIN ${note('NEW')}; END;
+      ${trigger}_delete AFTER DELETE ON ${name} WHEN ${isCovered('OLD')}
         BEGIN ${note('OLD', `iif(${hasEntry('OLD')}, NULL, x'')`)}; END;
-      ${trigger}_update AFTER UPDATE ON ${name} WHEN (${this.isCovered('OLD')} OR ${this.isCovered('NEW')})${isChanged}
-        BEGIN ${note('OLD', `iif(${this.isCovered('OLD')}, ${this.#bytesOf('OLD')}, NULL)`)};
+      ${trigger}_update AFTER UPDATE ON ${name} WHEN (${isCovered('OLD')} OR ${isCovered('NEW')})${isChanged}
+        BEGIN ${note('OLD', `iif(${isCovered('OLD')}, ${this.#bytesOf('OLD')}, NULL)`)};
           ${note('NEW')} WHERE (${this.keyOf('OLD')}) <> (${this.keyOf('NEW')}); END;
       ${note('t')} FROM ${name} t WHERE ${this.isCovered()};`;
   }
