@@ -7,6 +7,7 @@ import { fromHostPort } from '../../protocols/gossip/node-address.ts';
 import { loadOrCreateToken, removeApiFile, writeApiFile } from '../adapters/files/access.ts';
 import { setLogLevel } from '../adapters/process/pino-logger.ts';
 import type { Logger } from '../common/logging.ts';
+import { during } from '../common/runtime/activity.ts';
 import { systemClock, type Clock } from '../common/runtime/clock.ts';
 import type { Api } from '../features/all/contract.ts';
 import { servesLnd } from '../features/lnd/contract.ts';
@@ -17,6 +18,7 @@ import type { RecoveryFiles, RunningNode, StartNode } from './facade.ts';
 import type { ApiServer } from './http/server.ts';
 import type { RemoteAccess } from './http/tls-listeners.ts';
 import type { LndPorts } from './lnd/open-lnd.ts';
+import { PauseWatch } from './pause-watch.ts';
 import { listenersOf, withPortObstacle } from './port-obstacle.ts';
 import type { SystemdNotices } from './systemd-notices.ts';
 
@@ -77,6 +79,7 @@ async function runNode({
   const node = await startUnlessAborted({ config, logger, startNode, recovery, signal });
   if (node === undefined) return;
   const stopAsked = new AbortController();
+  const pauses = new PauseWatch(logger);
   let server: ApiServer | undefined;
   let publicPort: Server | undefined;
   let further: Server | undefined;
@@ -103,10 +106,11 @@ async function runNode({
     removeApiFile(config.dataDir);
     publicPort = await servePublic(api, node, { config, logger });
     if (hasApiPort) {
-      server = await serveHttp(api, node, { config, logger, version });
+      server = await serveHttp(api, node, pauses, { config, logger, version });
       writeApiFile(config.dataDir, server.port);
     }
     further = serve?.(api, node);
+    pauses.start();
     systemd.ready();
     const end = Promise.race([aborted(signal), aborted(stopAsked.signal), node.failed]);
     await showStart(node, systemd, Promise.race([node.up, end]));
@@ -122,6 +126,7 @@ async function runNode({
   } catch (error) {
     failure = { error };
   }
+  pauses.stop();
   const told = systemd.stopping();
   try {
     await stopInOrder(config.dataDir, [server, publicPort, further, lnd], node);
@@ -138,6 +143,7 @@ async function runNode({
 async function serveHttp(
   api: Api,
   node: RunningNode,
+  pauses: PauseWatch,
   { config, logger, version }: Pick<DaemonOptions, 'config' | 'logger' | 'version'>,
 ): Promise<ApiServer> {
   const token = loadOrCreateToken(config.dataDir, (problem) => logger.warn(problem));
@@ -147,7 +153,10 @@ async function serveHttp(
   return startApiServer({
     api,
     events: node.events,
-    metrics: () => node.metrics(),
+    async metrics() {
+      const { contentType, text } = await during('/metrics', () => node.metrics());
+      return { contentType, text: `${text}\n${await pauses.metrics()}` };
+    },
     startup: () => node.startup(),
     token,
     limited: node.tokens,
