@@ -2,14 +2,17 @@ import { RunnelError } from '../../protocols/errors.ts';
 import { Hangup } from '../common/hangup.ts';
 import { mayHaveWays } from '../common/input/payment-code.ts';
 import { refundAmountsOf } from '../common/paid-amount.ts';
+import { during } from '../common/runtime/activity.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
 import type { CoreContract, Input, Output } from './contract.ts';
 import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
 import type { NodeEvents } from './events.ts';
 import { errorWithoutFunds, outputWithoutFunds } from './hidden-funds.ts';
+import { isLongMethod, Turns } from './long-calls.ts';
+import { longListsOf, sliced } from './long-lists.ts';
 import type { Answers, Methods } from './method.ts';
-import { outputJson } from './output-json.ts';
+import { outputJson, outputJsonSteps } from './output-json.ts';
 import { PAY_GRACE_MS, PaymentWaiters, type Underway } from './payment-waiters.ts';
 import { withShortfall } from './refund-shortfall.ts';
 import { isAllowed, requireRight } from './rights.ts';
@@ -36,6 +39,7 @@ export class Answerer<Table extends Methods> {
   readonly #api: Api & Answers<Table>;
   readonly #waiters: PaymentWaiters;
   readonly #longPolls = new Set<Hangup>();
+  readonly #turns = new Turns();
   #isClosed = false;
 
   constructor(contract: Table, api: Api & Answers<Table>, events: NodeEvents, clock: Clock) {
@@ -46,13 +50,24 @@ export class Answerer<Table extends Methods> {
 
   /** Resolves with the output as JSON. Rejects with `ApiError` for a missing right or a wrong input, or as the node does. */
   async answer(call: MethodCall<keyof Table & string>): Promise<unknown> {
-    return outputJson((this.#contract[call.name] as Methods[string]).output, await this.run(call));
+    const built = isLongMethod(call.name) ? new Hangup() : undefined;
+    try {
+      if (built !== undefined) await this.#turns.take(call.caller?.id, built);
+      const { output: schema } = this.#contract[call.name] as Methods[string];
+      const output = await this.run(call);
+      return longListsOf(output).length === 0
+        ? outputJson(schema, output)
+        : await sliced(outputJsonSteps(schema, output));
+    } finally {
+      built?.announce();
+    }
   }
 
   /** Like `answer`, but resolves with the output as the node gives it, whose amounts are bigint. */
   run(call: MethodCall<keyof Table & string>): Promise<unknown> {
-    if (isAllowed(call.caller, ['read'])) return this.#run(call);
-    return this.#run(call).then(outputWithoutFunds, (error: unknown) => Promise.reject(errorWithoutFunds(error)));
+    const running = during(`API call ${call.name}`, () => this.#run(call));
+    if (isAllowed(call.caller, ['read'])) return running;
+    return running.then(outputWithoutFunds, (error: unknown) => Promise.reject(errorWithoutFunds(error)));
   }
 
   async #run({ name, json, problems = [], caller, hangup }: MethodCall<keyof Table & string>): Promise<unknown> {

@@ -3,21 +3,23 @@ import { overviewOf } from '../api/answers/overview-api.ts';
 import { channelState } from '../api/contract/channel-state.ts';
 import { spliceState } from '../api/contract/channel-types.ts';
 import type { ApiNode } from '../api/core-parts.ts';
+import { sliced } from '../api/long-lists.ts';
 import { alarmAdvice } from '../features/all/contract.ts';
 import { spliceProgress } from '../lightning/channels/splicing/splice-progress.ts';
 import { streamTotals } from '../lightning/streams/money.ts';
 import { countEach, type Metric } from './metrics.ts';
 
-type Facts = ReturnType<typeof factsOf>;
+export type Facts = Awaited<ReturnType<typeof factsOf>>;
 
 /** Reads everything that one scrape needs. */
-export function factsOf(node: ApiNode) {
+export async function factsOf(node: ApiNode) {
+  const overview = await sliced(overviewOf(node));
   const live = [...node.channels.all()];
   const htlcs = live.flatMap(({ htlcs: table }) => [...table.rows()]);
   const count = (direction: 'offered' | 'received'): number =>
     htlcs.filter(({ details }) => details.direction === direction).length;
   return {
-    overview: overviewOf(node),
+    overview,
     numHtlcs: { offered: count('offered'), received: count('received') },
     spliceStates: live.flatMap((channel) => spliceProgress(channel)?.state ?? []),
     numFormerFundings: live.reduce((sum, { data }) => sum + (data.formerFundings?.length ?? 0), 0),

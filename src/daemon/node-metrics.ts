@@ -1,12 +1,12 @@
 import { Histogram, type Registry } from 'prom-client';
 import type { ApiNode } from '../api/core-parts.ts';
 import type { MetricsText } from './facade.ts';
-import { factsOf, metrics } from './metric-table.ts';
+import { factsOf, metrics, type Facts } from './metric-table.ts';
 import { Metrics } from './metrics.ts';
 
 /** The metrics of one node and its process. */
 export class NodeMetrics {
-  readonly #metrics: Metrics<ReturnType<typeof factsOf>>;
+  readonly #metrics: Metrics<Facts>;
   readonly #turns: Histogram;
 
   constructor({ hasOwnProcess = true } = {}) {
@@ -35,6 +35,6 @@ export class NodeMetrics {
 
   /** The present values in Prometheus' format. */
   async scrape(node: ApiNode): Promise<MetricsText> {
-    return this.#metrics.scrape(factsOf(node));
+    return this.#metrics.scrape(await factsOf(node));
   }
 }

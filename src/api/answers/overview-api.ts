@@ -1,13 +1,15 @@
 import { isPendingClose, isPendingOpen } from '../../../machines/channel/lifecycle.ts';
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
 import { streamTotals } from '../../lightning/streams/money.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { sliced } from '../long-lists.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
-import { shownLive } from './channels/shown-channel.ts';
+import { mappedChannels, shownLive } from './channels/shown-channel.ts';
 import { alarmsOf, hereOf } from './closing/pending-api.ts';
 import { coverOf } from './cover-view.ts';
 import { depositMark } from './deposit-notes.ts';
@@ -20,16 +22,21 @@ type Overview = Output<'overview'>;
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
 export const overviewApi = (node: ApiNode): Pick<NodeApi, 'overview'> => ({
-  overview: async () => overviewOf(node),
+  overview: () => sliced(overviewOf(node)),
 });
 
-/** The overview is also the source of the metrics. */
-export function overviewOf(node: ApiNode): Overview {
+/**
+ * The overview is also the source of the metrics. The channels are summarized in steps. The balances are summed at
+ * once, so that money which moves meanwhile is counted exactly once.
+ */
+export function* overviewOf(node: ApiNode): Steps<Overview> {
   const { payments, peers, options } = node;
   const { light } = options.chain;
   const here = hereOf(node);
+  const summaries = yield* mappedChannels(node, [...node.channels.all()], (channel) =>
+    summaryOf(node, shownLive(node, channel), here),
+  );
   const live = [...node.channels.all()];
-  const summaries = live.map((channel) => summaryOf(node, shownLive(node, channel), here));
   const normal = summaries.filter(({ state }) => state === 'normal');
   const { localMsat, remoteMsat, ...waiting } = channelBalances(node);
   const { earnedMsat, lostMsat } = payments.forwardTotals();

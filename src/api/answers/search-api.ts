@@ -101,7 +101,10 @@ function transactionsOf(node: ApiNode, query: Query, channels: readonly ShownCha
         return { kind: 'transaction', id, text: `${role} the channel ${channelLabel(node, shown)}`, channelId };
       }),
   );
-  const ofWallet = [...node.wallet.deposits.movements(), ...node.wallet.listTransactions(ALL_TRANSACTIONS)]
+  const ofWallet = [
+    ...node.wallet.deposits.movements(),
+    ...node.wallet.listTransactions(ALL_TRANSACTIONS, { txidPrefix: query.digits.first }),
+  ]
     .filter(({ txid }) => isId(query, txid) && !ofChannels.some(({ id }) => id === txid))
     .map(({ txid, blockHeight }): Match => {
       const place = blockHeight === undefined ? 'unconfirmed' : `in block ${blockHeight}`;

@@ -1,11 +1,13 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import { outpointText, parseOutpoint } from '../../bitcoin/wallet/records.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
-import type { FundedTransaction } from '../../bitcoin/wallet/wallet.ts';
+import type { FundedTransaction, ListedUtxo } from '../../bitcoin/wallet/wallet.ts';
 import { formatSat } from '../../common/amounts.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
+import { mapped, sliced } from '../long-lists.ts';
 import { buildWithdrawal } from './build-withdrawal.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { channelSplicedBy, replaceSplice } from './channels/replace-splice.ts';
@@ -20,6 +22,17 @@ import { explainFunds } from './unspendable.ts';
 
 /** The number of blocks within which a withdrawal should confirm if the user names no feerate. */
 export const WITHDRAW_TARGET_BLOCKS = 6;
+
+/** Shows the UTXOs and the unconfirmed deposits as they are now. Only their addresses are computed in steps. */
+export function* listedUtxos<View>(
+  { wallet }: Pick<ApiNode, 'wallet'>,
+  which: 'all' | 'available',
+  viewOf: (utxo: ListedUtxo) => View | undefined,
+): Steps<View[]> {
+  const deposits = wallet.listDeposits();
+  const views = yield* mapped(wallet.unspent(which), (utxo) => viewOf(wallet.listed(utxo)));
+  return [...views, ...(yield* mapped(deposits, viewOf))];
+}
 
 /** The API's methods for the on-chain wallet. */
 export function walletApi(
@@ -77,10 +90,12 @@ export function walletApi(
       };
     },
     utxos: async () => ({
-      utxos: [...node.wallet.listUnspent(), ...node.wallet.listDeposits()].map(({ txid, outputIndex, ...rest }) => ({
-        outpoint: outpointText({ txid, outputIndex }),
-        ...rest,
-      })),
+      utxos: await sliced(
+        listedUtxos(node, 'all', ({ txid, outputIndex, ...rest }) => ({
+          outpoint: outpointText({ txid, outputIndex }),
+          ...rest,
+        })),
+      ),
       ...signerMark(node),
       ...depositMark(node),
     }),

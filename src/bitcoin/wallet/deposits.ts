@@ -4,7 +4,7 @@
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
-import type { Movement, MovementPage, MovementQuery, WalletHistory } from './history.ts';
+import type { HeightQuery, Movement, MovementPage, MovementQuery, WalletHistory } from './history.ts';
 import { outpointsSpentBy, outpointText, type Outpoint } from './records.ts';
 
 /** Anybody can send dust, so only the largest deposits within both limits are kept. The others appear once confirmed. */
@@ -113,6 +113,20 @@ export class Deposits {
       movements: [...shown, ...movements],
       next: last === undefined ? next : `${CURSOR_HEIGHT}.${this.get(last.txid)?.position}.0`,
     };
+  }
+
+  /** Like `WalletHistory.txidsBetween`, with the deposits as the newest transactions. */
+  txidsBetween(history: WalletHistory, query: HeightQuery): DisplayTxid[] {
+    const { maxHeight, isNewestFirst, offset, limit } = query;
+    const own = maxHeight === Infinity ? [...this.#deposits.keys()] : [];
+    if (isNewestFirst) {
+      const first = own.toReversed().slice(offset, offset + limit);
+      const rest = { offset: Math.max(0, offset - own.length), limit: limit - first.length };
+      return [...first, ...history.txidsBetween({ ...query, ...rest })];
+    }
+    const first = history.txidsBetween(query);
+    const start = first.length > 0 ? 0 : Math.max(0, offset - history.countBetween(query));
+    return [...first, ...own.slice(start, start + limit - first.length)];
   }
 
   /** Takes transactions of the mempool that pay the wallet. They replace the deposits that they conflict with. */

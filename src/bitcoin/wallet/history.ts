@@ -31,6 +31,14 @@ export interface MovementQuery {
   readonly txids?: readonly DisplayTxid[] | undefined;
 }
 
+export interface HeightQuery {
+  readonly minHeight: number;
+  readonly maxHeight: number;
+  readonly isNewestFirst: boolean;
+  readonly offset: number;
+  readonly limit: number;
+}
+
 export interface MovementPage {
   readonly total: number;
   readonly movements: readonly Movement[];
@@ -53,6 +61,9 @@ interface MovementRow {
  * expression in the `wallet_history` index.
  */
 const HEIGHT = 'COALESCE(t.block_height, 2147483647)';
+const BETWEEN = `FROM wallet_transactions t WHERE t.conflict_height IS NULL AND ${HEIGHT} BETWEEN ? AND ?`;
+
+const bounded = (value: number): number => Math.min(value, 2_147_483_647);
 
 /**
  * The wallet's history, newest first, without replaced or double-spent transactions. The total received minus the total
@@ -101,6 +112,19 @@ export class WalletHistory {
       movements: movementRows.all(this.#database, rows.slice(0, limit)),
       next: last && `${last.block_height ?? 2_147_483_647}.${last.position}.${total}`,
     };
+  }
+
+  /** Returns a part of the txids in a range of heights. `Infinity` is the height of the unconfirmed transactions. */
+  txidsBetween({ minHeight, maxHeight, isNewestFirst, offset, limit }: HeightQuery): DisplayTxid[] {
+    const order = isNewestFirst ? 'DESC' : 'ASC';
+    const sql = `SELECT txid ${BETWEEN} ORDER BY ${HEIGHT} ${order}, t.rowid ${order} LIMIT ? OFFSET ?`;
+    const parameters = [...[minHeight, maxHeight, limit].map(bounded), offset];
+    return this.#database.all<{ txid: DisplayTxid }>(sql, ...parameters).map(({ txid }) => txid);
+  }
+
+  countBetween({ minHeight, maxHeight }: HeightQuery): number {
+    const sql = `SELECT COUNT(*) AS total ${BETWEEN}`;
+    return this.#database.get<{ total: number }>(sql, bounded(minHeight), bounded(maxHeight))?.total ?? 0;
   }
 
   /**

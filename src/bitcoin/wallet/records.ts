@@ -72,3 +72,6 @@ export interface HistoryEntry {
   /** True if a conflicting transaction, confirmed or not, has replaced this transaction. */
   readonly conflicted: boolean;
 }
+
+/** Both filters have an index, so a search reads only what it returns. */
+export type HistoryFilter = 'unconfirmed' | { readonly txidPrefix: string };

@@ -5,6 +5,7 @@ import {
   outpointText,
   type Utxo,
   type HistoryEntry,
+  type HistoryFilter,
   type Outpoint,
   type OwnOutput,
   type StoredTransaction,
@@ -300,7 +301,12 @@ export class WalletStore {
   }
 
   /** Returns the transactions newest first, starting with the unconfirmed ones. */
-  history(limit: number): HistoryEntry[] {
+  history(limit: number, filter?: HistoryFilter): HistoryEntry[] {
+    // `g` follows all hex digits.
+    const [condition, ...parameters] =
+      typeof filter === 'object'
+        ? ['txid >= ? AND txid < ?', filter.txidPrefix, `${filter.txidPrefix}g`]
+        : [filter === 'unconfirmed' ? 'block_height IS NULL' : 'TRUE'];
     return this.#database
       .all<{
         txid: DisplayTxid;
@@ -315,7 +321,9 @@ export class WalletStore {
            (SELECT COALESCE(SUM(o.amount_sat), 0) FROM wallet_inputs i
               JOIN wallet_outputs o ON o.txid = i.spent_txid AND o.output_index = i.spent_index
               WHERE i.txid = t.txid) AS spent_sat
-         FROM wallet_transactions t ORDER BY block_height IS NOT NULL, block_height DESC, rowid DESC LIMIT ?`,
+         FROM wallet_transactions t WHERE ${condition}
+         ORDER BY block_height IS NOT NULL, block_height DESC, rowid DESC LIMIT ?`,
+        ...parameters,
         limit,
       )
       .map((row) => ({

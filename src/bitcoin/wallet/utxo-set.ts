@@ -70,8 +70,8 @@ export class UtxoSet {
     return balance;
   }
 
-  confirmations({ blockHeight }: Utxo): number {
-    return blockHeight === undefined ? 0 : (this.#store.tip().height ?? blockHeight) - blockHeight + 1;
+  confirmations({ blockHeight }: Utxo, tip = this.#store.tip()): number {
+    return blockHeight === undefined ? 0 : (tip.height ?? blockHeight) - blockHeight + 1;
   }
 
   /** Returns the UTXOs, confirmed or not, that are neither reserved nor frozen. All coin selection starts here. */

@@ -21,7 +21,7 @@ import { utxosByHold, type UtxoHold } from './held-utxos.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
 import { Parents } from './parents.ts';
-import type { Utxo, HistoryEntry, Outpoint, Replaceable } from './records.ts';
+import type { Utxo, HistoryEntry, HistoryFilter, Outpoint, Replaceable } from './records.ts';
 import { WalletReports } from './reports.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { ReserveRule } from './reserve-rule.ts';
@@ -55,6 +55,8 @@ export type { Payment } from './coin-selection.ts';
 export type { HistoryEntry } from './records.ts';
 export type { AddressType, WalletAddress } from './address-book.ts';
 export type * from './types.ts';
+
+type CountedUtxo = Utxo & Pick<ListedUtxo, 'confirmations'>;
 
 /**
  * The on-chain wallet (P2WPKH by BIP84, Taproot by BIP86). It is synchronous, and all its state is in the database.
@@ -317,17 +319,27 @@ export class Wallet implements SweepWallet {
 
   /** The available UTXOs are neither reserved, frozen nor immature, and no replaced sweep has spent them. */
   listUnspent(which: 'all' | 'available' = 'all'): ListedUtxo[] {
+    return this.unspent(which).map((utxo) => this.listed(utxo));
+  }
+
+  /** Like `listUnspent`, but without the addresses, which take most of its time. */
+  unspent(which: 'all' | 'available'): CountedUtxo[] {
     const unconfirmed = (): Utxo[] => this.#utxoSet.free().filter(({ blockHeight }) => blockHeight === undefined);
     const utxos = which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.spendable(), ...unconfirmed()];
-    return utxos.map((utxo) => ({
+    const tip = this.#store.tip();
+    return utxos.map((utxo) => ({ confirmations: this.#utxoSet.confirmations(utxo, tip), ...utxo }));
+  }
+
+  listed(utxo: CountedUtxo): ListedUtxo {
+    return {
       txid: utxo.txid,
       outputIndex: utxo.outputIndex,
       amountSat: utxo.amountSat,
       address: this.#addresses.addressOf(this.#addresses.scriptAt(utxo)),
-      confirmations: this.#utxoSet.confirmations(utxo),
+      confirmations: utxo.confirmations,
       reserved: utxo.reference !== undefined,
       ...(utxo.isFrozen && { frozen: true }),
-    }));
+    };
   }
 
   /** Lists the outputs of the unconfirmed deposits, which nothing may spend yet. */
@@ -350,8 +362,8 @@ export class Wallet implements SweepWallet {
   }
 
   /** Returns the history, latest first. */
-  listTransactions(limit = 100): HistoryEntry[] {
-    return this.#store.history(limit);
+  listTransactions(limit = 100, filter?: HistoryFilter): HistoryEntry[] {
+    return this.#store.history(limit, filter);
   }
 
   /**

@@ -2,6 +2,8 @@ import type { WebSocket } from 'ws';
 import type { Answerer, MethodCall } from '../../api/answerer.ts';
 import { answerTo } from '../../api/error-answer.ts';
 import { ApiError, invalidRequest } from '../../api/errors.ts';
+import { isLongMethod } from '../../api/long-calls.ts';
+import { jsonBytes, longListsOf, sliced } from '../../api/long-lists.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { BODY_LIMIT_BYTES, MAX_CALLS_UNDERWAY } from '../../api/request-limits.ts';
 import type { Token } from '../../api/tokens/token.ts';
@@ -28,6 +30,7 @@ export class CallConnection {
   readonly caller: Token | undefined;
   readonly #socket: WebSocket;
   readonly #parts: CallParts;
+  readonly #send: (frame: string | Uint8Array) => void;
   readonly #writer: FrameWriter;
   readonly #hangup = new Hangup();
   #cancelTimer: () => void;
@@ -39,13 +42,14 @@ export class CallConnection {
     this.caller = caller;
     this.#socket = socket;
     this.#parts = parts;
-    const intake = new CallIntake(socket, (call, frameBytes) => void this.#answer(call, frameBytes));
+    const intake = new CallIntake(socket, (call, frameBytes) => this.#answer(call, frameBytes));
     // A pong may wait behind calls that are not read yet. So answers that leave count as a sign of life too.
     const onSignOfLife = (): void => {
       this.#isAlive = true;
       intake.proceed();
     };
-    this.#writer = new FrameWriter((frame) => socket.send(frame, onSignOfLife));
+    this.#send = (frame) => socket.send(frame, { binary: false }, onSignOfLife);
+    this.#writer = new FrameWriter((frame) => this.#send(frame));
     this.#cancelTimer = parts.clock.setTimer(PING_INTERVAL_MS, () => this.#ping());
     socket.on('pong', onSignOfLife);
     socket.on('error', (error) => parts.logger.debug({ err: error }, 'stream of calls: client failed'));
@@ -71,7 +75,11 @@ export class CallConnection {
       this.#admit();
       const { name, json } = readCall(call, frameBytes);
       const output = await answerer.answer({ name, json, caller: this.caller, hangup: this.#hangup });
-      this.#writer.write(JSON.stringify({ id, output }));
+      if (longListsOf(output).length === 0) this.#writer.write(JSON.stringify({ id, output }));
+      else {
+        const bytes = await sliced(jsonBytes(output as object));
+        this.#send(Buffer.concat([Buffer.from(`[{"id":${id},"output":`), bytes, Buffer.from('}]')]));
+      }
     } catch (error) {
       const { status, body } = answerTo(error, (err) => logger.error({ err, method }, 'internal error'));
       this.#writer.write(JSON.stringify({ id, status, error: body }));
@@ -113,11 +121,12 @@ export class CallConnection {
 const CALLS_PER_SLICE = 256;
 
 interface Frame {
-  readonly calls: Iterator<Item, undefined>;
+  /** The calls that have not started, last first. */
+  readonly calls: Item[];
   readonly bytes: number;
 }
 
-type Start = (call: Item, frameBytes: number) => void;
+type Start = (call: Item, frameBytes: number) => Promise<void>;
 
 /**
  * Starts the calls of one client in their order, and no faster than it reads the answers. While calls wait, the socket
@@ -128,6 +137,7 @@ class CallIntake {
   readonly #start: Start;
   readonly #frames: Frame[] = [];
   #isBetweenSlices = false;
+  #isBuildingLong = false;
 
   constructor(socket: WebSocket, start: Start) {
     this.#socket = socket;
@@ -136,7 +146,7 @@ class CallIntake {
       const calls = isBinary ? undefined : readFrame(data.toString());
       if (calls === undefined)
         socket.close(1008, 'expected text with a JSON list of calls, each with a whole number as id');
-      else this.#frames.push({ calls: calls.values(), bytes: data.length });
+      else this.#frames.push({ calls: calls.toReversed(), bytes: data.length });
       this.proceed();
     });
   }
@@ -150,16 +160,31 @@ class CallIntake {
     else if (socket.isPaused) socket.resume();
   }
 
+  async #awaitLong(answered: Promise<void>): Promise<void> {
+    this.#isBuildingLong = true;
+    await answered;
+    this.#isBuildingLong = false;
+    this.proceed();
+  }
+
   #startSlice(): void {
     for (let started = 0; started < CALLS_PER_SLICE;) {
       const [frame] = this.#frames;
       if (frame === undefined) return;
-      const call = frame.calls.next().value;
+      const call = frame.calls.at(-1);
       if (call === undefined) {
         this.#frames.shift();
         continue;
       }
-      this.#start(call, frame.bytes);
+      // A response that is built in slices counts as unread only when it is complete.
+      const isLong = isLongMethod(call.method);
+      if (isLong && this.#isBuildingLong) {
+        if (started === 0) return;
+        break;
+      }
+      frame.calls.pop();
+      const answered = this.#start(call, frame.bytes);
+      if (isLong) void this.#awaitLong(answered);
       started++;
       // A short call can ask for megabytes. They must count as unread before the next call starts.
       if (isRead(call)) break;

@@ -10,6 +10,7 @@ import { ApiError } from '../../api/errors.ts';
 import { endsLeadership, eventSchemas, type EventType, type NodeEvent, type NodeEvents } from '../../api/events.ts';
 import { eventWithoutFunds } from '../../api/hidden-funds.ts';
 import { gatherInput } from '../../api/http-input.ts';
+import { jsonBytes, longListsOf, sliced } from '../../api/long-lists.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { describeApi } from '../../api/openapi.ts';
 import { outputJson } from '../../api/output-json.ts';
@@ -156,11 +157,13 @@ function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answere
     url: spec.http.path.replace(/\{(\w+)\}/g, ':$1'),
     config: { needs: spec.needs, operation: name },
     ...(spec.http.bodyLimitBytes !== undefined && { bodyLimit: spec.http.bodyLimitBytes }),
-    handler(request, reply) {
+    async handler(request, reply) {
       const hangup = new Hangup();
       reply.raw.on('close', () => hangup.announce());
       const { json, problems } = gatherInput(spec, request);
-      return answerer.answer({ name, json, problems, caller: request.caller, hangup });
+      const output = await answerer.answer({ name, json, problems, caller: request.caller, hangup });
+      if (longListsOf(output).length === 0) return output;
+      return reply.type('application/json; charset=utf-8').send(await sliced(jsonBytes(output as object)));
     },
   });
 }

@@ -1,5 +1,5 @@
 /** Builds long responses in slices, so that payments go on meanwhile. */
-import type { Hangup } from '../../common/hangup.ts';
+import { currentActivity, during } from '../../common/runtime/activity.ts';
 import { inSlices, type Steps } from '../../common/runtime/slices.ts';
 import type { IndexPage } from '../../lightning/payments/storage/indexes.ts';
 import type { Call } from './method.ts';
@@ -17,38 +17,9 @@ export function whileAwaited<Result>({ schedule, hangup }: Call, steps: Steps<Re
   return inSlices(steps, schedule, stop.signal);
 }
 
-/** Maps the items, and leaves out those for which `map` returns undefined. */
-export function* mapped<Item, Result>(items: Iterable<Item>, map: Mapper<Item, Result>, perStep = 1): Steps<Result[]> {
-  const results: Result[] = [];
-  let count = 0;
-  for (const item of items) {
-    const result = map(item);
-    if (result !== undefined) results.push(result);
-    if (++count % perStep === 0) yield;
-  }
-  return results;
-}
-type Mapper<Item, Result> = (item: Item) => Result | undefined;
-
-export const pause = ({ schedule }: Call): Promise<void> => new Promise((resolve) => schedule(resolve));
-
-/**
- * A token builds one long response at a time, or else its open calls could each hold a copy of the graph. A call waits
- * for its turn at its first pause, so short calls never wait.
- */
-export class Turns {
-  readonly #last = new Map<number | undefined, Promise<unknown>>();
-
-  /** Resolves when the token's earlier turns are over. This one lasts until `end` is announced. */
-  async take(tokenId: number | undefined, end: Hangup): Promise<void> {
-    const before = this.#last.get(tokenId);
-    const over = new Promise<void>((resolve) => (end.hasHappened ? resolve() : end.listeners.add(resolve)));
-    this.#last.set(
-      tokenId,
-      over.then(() => before),
-    );
-    await before;
-  }
+export function pause({ schedule }: Call): Promise<void> {
+  const activity = currentActivity();
+  return new Promise((resolve) => schedule(() => during(activity, resolve)));
 }
 
 type PageRequest = { reversed: boolean } & Record<'indexOffset' | 'creationDateStart' | 'creationDateEnd', bigint>;

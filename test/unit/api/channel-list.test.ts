@@ -1,13 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
-import { listChannels } from '../../../src/api/answers/channels/channel-list.ts';
+import { listChannels as listSteps } from '../../../src/api/answers/channels/channel-list.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { channelsWithIds } from '../../../src/cli/aliases.ts';
 import { renderChannels } from '../../../src/cli/render/channels.ts';
 import { firstAlarms } from '../../../src/common/alarms/first-alarms.ts';
+import { atOnce } from '../../../src/common/runtime/slices.ts';
 import { noteCall, numChannels, restMsAfter } from '../../../src/web/dashboard/api/pace.ts';
 import { world } from '../../harness/api/channels-node.ts';
 import { fake } from '../../harness/fakes.ts';
 import { Remote } from '../../harness/node/remote.ts';
+
+const listChannels = (...given: Parameters<typeof listSteps>) => atOnce(listSteps(...given));
 
 // Channel 0 is in order, the peer of channel 1 is offline, and channel 2 has an alarm.
 const { bench, node } = world();

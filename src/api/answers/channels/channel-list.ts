@@ -3,21 +3,22 @@ import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { isPendingClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import type { Input, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
+import { mapped } from '../../long-lists.ts';
 import { hereOf } from '../closing/pending-api.ts';
 import { findNodeOrPeerOf } from '../refs/find-node.ts';
 import { summaryOf } from './channel-views.ts';
-import { aliasOf, shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
+import { aliasOf, allChannels, liveChannels, shownAt, type ShownChannel } from './shown-channel.ts';
 
 type AlarmCodes = ReadonlyMap<number | undefined, ReadonlySet<string>>;
 
 /** Selects channels before it builds their summaries, so that one page of a hub's channels is cheap. */
-export function listChannels(node: ApiNode, input: Input<'channels'>): Output<'channels'> {
+export function* listChannels(node: ApiNode, input: Input<'channels'>): Steps<Output<'channels'>> {
   const { state, closed, search = '', attention, limit, offset = 0 } = input;
   const texts = search.split(',').flatMap((text) => text.trim().toLowerCase() || []);
-  const live = Array.from(node.channels.all(), (channel) => shownLive(node, channel));
-  const all = closed === true ? [...live, ...shownEnded(node)] : live;
+  const all = closed === true ? yield* allChannels(node) : liveChannels(node);
   const nodeId = input.nodeId === undefined ? undefined : findNodeOrPeerOf(node, all, input.nodeId);
   const matching = all.filter(
     (shown) =>
@@ -32,7 +33,11 @@ export function listChannels(node: ApiNode, input: Input<'channels'>): Output<'c
   const listed = attention === true ? urgent.sort((a, b) => b.urgency - a.urgency).map(({ shown }) => shown) : matching;
   const here = hereOf(node);
   return {
-    channels: listed.slice(offset, offset + (limit ?? Infinity)).map((shown) => {
+    channels: yield* mapped(listed.slice(offset, offset + (limit ?? Infinity)), (chosen) => {
+      // A channel that has changed since it was chosen is shown as it is now, if it still belongs to the list.
+      const shown = chosen.live === undefined ? chosen : shownAt(node, chosen.live.index);
+      if (shown === undefined || (shown.live === undefined && closed !== true)) return undefined;
+      if (state !== undefined && lifecycleOf(shown.snapshot.value) !== state) return undefined;
       const codes = alarms.get(shown.snapshot.data.channelIndex);
       const isSwitchedOff = shown.live !== undefined && node.policies.of(shown.live.index).isSwitchedOff === true;
       return {

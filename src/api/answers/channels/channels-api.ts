@@ -6,6 +6,7 @@ import { requireHtlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
 import type { NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
+import { mapped, sliced } from '../../long-lists.ts';
 import { closeChannel } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
@@ -25,7 +26,7 @@ export function channelsApi(node: ApiNode): Methods {
   const endings = new EndingSearch();
 
   return {
-    channels: async (input) => listChannels(node, input),
+    channels: (input) => sliced(listChannels(node, input)),
 
     async channel({ channel: ref }) {
       const {
@@ -77,13 +78,18 @@ export function channelsApi(node: ApiNode): Methods {
         });
         for (const each of plan) node.balanceFees.choose(each.channel, each.changes);
       });
-      for (const channel of chosen) node.balanceFees.policyChanged(channel);
-      const channels = chosen.map(({ data, isUsable }) => ({
-        channelId: hexOf(channelIdOf(data)),
-        ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
-        policy: localPolicy(node, data, !isUsable),
-      }));
-      return { channels };
+      // Each new policy is signed for gossip.
+      const announcing = mapped(chosen, (planned) => {
+        const channel = node.channels.get(planned.index);
+        if (channel !== undefined) node.balanceFees.policyChanged(channel);
+        const { data, isUsable } = channel ?? planned;
+        return {
+          channelId: hexOf(channelIdOf(data)),
+          ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+          policy: localPolicy(node, data, !isUsable),
+        };
+      });
+      return { channels: await sliced(announcing) };
     },
 
     close: ({ channel: ref, ...options }) => closeChannel(node, findLiveChannel(node, ref), options),

@@ -3,7 +3,9 @@ import { HtlcTable, type HtlcRows } from '../../../../machines/htlc/htlc-table.t
 import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
+import { mapped } from '../../long-lists.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 
 /** A channel as the API's views read it: a live one, or one that is over and comes from disk. */
@@ -27,6 +29,26 @@ export function shownLive(node: Pick<OwnChannels, 'channels'>, live: LiveChannel
 /** The channels that are over, oldest first. */
 export const shownEnded = (node: Pick<OwnChannels, 'channelStore'>): ShownChannel[] =>
   node.channelStore.indexes('ended').flatMap((index) => shownStored(node, index) ?? []);
+
+/** Maps live channels in steps. Each is looked up again, since it may have ended or been reloaded meanwhile. */
+export const mappedChannels = <Result>(
+  { channels }: Pick<OwnChannels, 'channels'>,
+  chosen: readonly LiveChannel[],
+  map: (channel: LiveChannel) => Result | undefined,
+): Steps<Result[]> =>
+  mapped(chosen, ({ index }) => {
+    const channel = channels.get(index);
+    return channel && map(channel);
+  });
+
+export const liveChannels = (node: Pick<OwnChannels, 'channels'>): ShownChannel[] =>
+  Array.from(node.channels.all(), (channel) => shownLive(node, channel));
+
+/** The live channels, and then those that are over. Both are chosen at once, so each channel is listed exactly once. */
+export function* allChannels(node: OwnChannels): Steps<ShownChannel[]> {
+  const live = liveChannels(node);
+  return [...live, ...(yield* mapped(node.channelStore.indexes('ended'), (index) => shownStored(node, index)))];
+}
 
 /** The channel with this index, which may be over. */
 export function shownAt(node: OwnChannels, index: number): ShownChannel | undefined {

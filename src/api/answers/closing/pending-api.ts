@@ -9,11 +9,10 @@ import {
 import { commitmentWeight, feeOfWeight, openerCost } from '../../../../machines/commitment/fees.ts';
 import { FORMATS } from '../../../../machines/commitment/formats.ts';
 import type { HtlcRow } from '../../../../machines/htlc/htlc-table.ts';
-import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
-import { sumOf, type Sat } from '../../../../protocols/units.ts';
+import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
 import { depositAddress } from '../../../common/deposit-address.ts';
 import { withOwnCpfp } from '../../../lightning/channels/anchor-cpfp.ts';
@@ -21,18 +20,20 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
-import { aliasOf, shownEnded, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
+import { sliced } from '../../long-lists.ts';
+import { aliasOf, mappedChannels, shownLive, type ShownChannel } from '../channels/shown-channel.ts';
 import { pendingSplices } from '../channels/splice-views.ts';
 import { withDeposits } from '../deposit-notes.ts';
 import type { EndingParts, OwnChannels } from '../reads.ts';
 import { adviceWithSigner, signerCodeOf } from '../signer-advice.ts';
 import { streamTransactions, streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
+import { outputsByTransaction } from './outputs-by-transaction.ts';
 import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
 import { blocks, blocksUntil, nameOf } from './pending-view.ts';
 import { punisherOf } from './punisher.ts';
 import { feeShares, sweepFees } from './sweep-fees.ts';
-import { ALL_TRANSACTIONS, waitingOfWallet } from './wallet-transactions.ts';
+import { waitingOfWallet } from './wallet-transactions.ts';
 
 type Pending = Output<'pending'>;
 type AlarmView = Pending['alarms'][number];
@@ -49,10 +50,14 @@ const SHARED_ANCHOR_CHILD_WEIGHT = 604;
 export function pendingApi(node: ApiNode): Pick<NodeApi, 'pending'> {
   return {
     pending: async () => {
-      const all = [...node.channels.all()];
       const here = hereOf(node);
-      const pending = all.filter(({ lifecycle }) => lifecycle !== 'normal');
-      const views = pending.map((channel) => pendingOf(node, shownLive(node, channel), here));
+      const pending = [...node.channels.all()].filter(({ lifecycle }) => lifecycle !== 'normal');
+      const views = await sliced(
+        mappedChannels(node, pending, (channel) =>
+          channel.lifecycle === 'normal' ? undefined : pendingOf(node, shownLive(node, channel), here),
+        ),
+      );
+      const all = [...node.channels.all()];
       const channels = views.map(({ view }) => view);
       const fees = new Map(views.flatMap((view) => [...view.fees]));
       const feesSat = sumOf([...fees.values()]);
@@ -125,20 +130,24 @@ export const pendingOf = (node: EndingParts, shown: ShownChannel, here: Here = h
  */
 export function hereOf(node: EndingParts): Here {
   const colds = once(() => node.wallet.history.paidToCold());
-  const nets = once(() => walletNets(node, colds()));
-  const rows = once(() => allOutputs(node));
-  const fees = once(() => sweepFees(rows(), nets()));
-  const shares = once(() => feeShares(rows()));
+  const rowsOf = once(() => outputsByTransaction(node));
+  const feeOf = (txid: DisplayTxid): Sat | undefined => {
+    const netSat = netSatOf(node, txid, colds());
+    return netSat === undefined ? undefined : sweepFees(rowsOf()(txid), new Map([[txid, netSat]])).get(txid);
+  };
   return {
-    height: node.height,
+    // A block may arrive between two slices of an answer.
+    get height() {
+      return node.height;
+    },
     depths: node.options.channelPolicy,
     sweepOf: (outpoint) => node.sweeper.status(outpoint),
     isPostponed: (outpoint) => node.sweeper.isPostponed(outpoint),
     punisherOf: (row) => punisherOf(row, node.wallet.history),
     withOwnCpfp: (row) => withOwnCpfp(row, node.wallet.history),
-    gainOf: (txid) => nets().get(txid),
-    feeOf: (txid) => fees().get(txid),
-    shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
+    gainOf: (txid) => netSatOf(node, txid, colds()),
+    feeOf,
+    shareOf: (txid, feeSat, outpoints) => feeShares(rowsOf()(txid))(txid, feeSat, outpoints),
     childOf: (txid, blockHeight) => node.wallet.cpfpTransaction(txid, blockHeight),
     paysCold: (txid) => colds().has(txid),
     isPeerUp: (nodeId) => node.peers.isUp(nodeId),
@@ -146,22 +155,19 @@ export function hereOf(node: EndingParts): Here {
   };
 }
 
-/** The net amount that each transaction brought to the wallet and to cold storage. */
-function walletNets({ wallet }: Pick<EndingParts, 'wallet'>, colds: ReadonlyMap<string, bigint>): Map<string, bigint> {
-  const standing = wallet.listTransactions(ALL_TRANSACTIONS).filter(({ conflicted }) => !conflicted);
-  return new Map([...colds, ...standing.map(({ txid, netSat }) => [txid, netSat + (colds.get(txid) ?? 0n)] as const)]);
+/** The net amount that a transaction brought to the wallet and to cold storage. */
+function netSatOf({ wallet }: EndingParts, txid: DisplayTxid, colds: ReadonlyMap<string, Sat>): Sat | undefined {
+  const [entry] = wallet.listTransactions(1, { txidPrefix: txid });
+  return entry === undefined || entry.conflicted ? colds.get(txid) : entry.netSat + (colds.get(txid) ?? 0n);
 }
-
-const allOutputs = (node: OwnChannels): OutputRow[] => [
-  ...[...node.channels.all()].flatMap(({ data }) => data.outputs),
-  ...shownEnded(node).flatMap(({ snapshot }) => snapshot.data.outputs ?? []),
-];
 
 export function subjectOf(node: EndingParts, { snapshot, htlcs, live, error }: ShownChannel): PendingSubject {
   return {
     snapshot,
     htlcs,
-    own: live && ownCommitment(live),
+    // Building a commitment takes several curve operations, and the views need it only until a close confirms.
+    own:
+      live && (live.data.fundingSpend === undefined || live.lifecycle === 'failed') ? ownCommitment(live) : undefined,
     isInDoubt: live !== undefined && node.unverifiedChannels.stateOf(live) !== 'trusted',
     sinceMs: () => lastMove(node, snapshot.data.channelIndex),
     alias: aliasOf(node, hexOf(snapshot.data.remoteNodeId)),

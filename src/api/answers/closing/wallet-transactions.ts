@@ -13,7 +13,5 @@ export const waitingOfWallet = (wallet: Pick<Wallet, 'listTransactions' | 'depos
     netSat: receivedSat - spentSat,
     feeSat,
   })),
-  ...wallet
-    .listTransactions(ALL_TRANSACTIONS)
-    .filter(({ blockHeight, conflicted }) => blockHeight === undefined && !conflicted),
+  ...wallet.listTransactions(ALL_TRANSACTIONS, 'unconfirmed').filter(({ conflicted }) => !conflicted),
 ];

@@ -21,17 +21,16 @@ export const findWaitingTransaction = (node: EndingParts & WithDeposits, ref: st
 
 /** Finds a transaction of the on-chain wallet in the same way. */
 export const findWalletTransaction = (wallet: WithDeposits['wallet'], ref: string): DisplayTxid =>
-  findAmong(ref, 'belongs to the wallet', () =>
-    [...wallet.deposits.movements(), ...wallet.listTransactions(ALL_TRANSACTIONS)].map(({ txid, blockHeight }) => [
-      txid,
-      blockHeight === undefined ? 'unconfirmed' : `block ${blockHeight}`,
-    ]),
+  findAmong(ref, 'belongs to the wallet', (txidPrefix) =>
+    [...wallet.deposits.movements(), ...wallet.listTransactions(ALL_TRANSACTIONS, { txidPrefix })].map(
+      ({ txid, blockHeight }) => [txid, blockHeight === undefined ? 'unconfirmed' : `block ${blockHeight}`],
+    ),
   );
 
-function findAmong(ref: string, which: string, known: () => [DisplayTxid, string][]): DisplayTxid {
+function findAmong(ref: string, which: string, known: (digits: string) => [DisplayTxid, string][]): DisplayTxid {
   const [digits = ''] = ref.split(/[…:]/);
   if (digits.length === TXID_DIGITS) return digits;
-  const candidates = [...new Map(known())].flatMap(([txid, label]): Candidate<DisplayTxid>[] =>
+  const candidates = [...new Map(known(digits))].flatMap(([txid, label]): Candidate<DisplayTxid>[] =>
     txid.startsWith(digits) ? [{ id: txid, label, value: txid }] : [],
   );
   const found = onlyCandidate('transaction', digits, candidates);
@@ -53,7 +52,8 @@ function ofChannels(node: EndingParts): [DisplayTxid, string][] {
   const here = hereOf(node);
   return [...node.channels.all()].flatMap((channel) => {
     const { funding, splices = [], openingAttempts = [] } = channel.data;
-    const { closing, outputs } = pendingOf(node, shownLive(node, channel), here).view;
+    const { closing, outputs = [] } =
+      channel.lifecycle === 'normal' ? {} : pendingOf(node, shownLive(node, channel), here).view;
     const named: readonly (readonly [DisplayTxid | undefined, string])[] = [
       [channel.isConfirmed ? undefined : funding && displayTxid(funding.txid), 'funds a channel'],
       ...openingAttempts.map((attempt) => [displayTxid(attempt.funding.txid), 'funds a channel'] as const),

@@ -1,10 +1,11 @@
 /** The calls that show the graph. */
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { sumOf, type NodeId } from '../../../../protocols/units.ts';
+import { mapped as mappedBy } from '../../../api/long-lists.ts';
 import type { Steps } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
 import * as view from '../graph-view.ts';
-import { mapped as mappedBy, whileAwaited } from '../long-work.ts';
+import { whileAwaited } from '../long-work.ts';
 import { unary, type Served } from '../method.ts';
 import { failure, notFound } from '../status.ts';
 import { channelAt } from './channels-views.ts';

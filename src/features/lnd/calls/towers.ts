@@ -4,8 +4,9 @@ import { PolicyType, WatchtowerClient, type TowerSessionSchema } from 'lightning
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { toHostPort } from '../../../../protocols/gossip/node-address.ts';
+import { mapped } from '../../../api/long-lists.ts';
 import { SESSION_UPDATES, type Session } from '../../../lightning/towers/lnd/session-store.ts';
-import { mapped, whileAwaited } from '../long-work.ts';
+import { whileAwaited } from '../long-work.ts';
 import { unary, type Served } from '../method.ts';
 import { failure } from '../status.ts';
 

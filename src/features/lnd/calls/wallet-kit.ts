@@ -4,12 +4,14 @@ import { AddressType, WalletKit, type AddressPropertySchema } from 'lightning/ge
 import { p2wpkh } from '../../../../machines/commitment/scripts.ts';
 import { p2tr } from '../../../../protocols/crypto/taproot.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
+import { listedUtxos } from '../../../api/answers/wallet-api.ts';
+import { mapped } from '../../../api/long-lists.ts';
 import type { AddressPath } from '../../../bitcoin/keys/signer-api.ts';
 import type { Node } from '../../../node/node.ts';
-import { mapped, pause, whileAwaited } from '../long-work.ts';
+import { pause, whileAwaited } from '../long-work.ts';
 import { unary, type Call, type Served } from '../method.ts';
 import { failure } from '../status.ts';
-import { checkAccount, historyOf, transactionsOf } from './wallet.ts';
+import { checkAccount, transactionsWith } from './wallet.ts';
 
 function accountsOf({ wallet, options }: Node, name: string) {
   // lnd has this account even if nothing was imported, and then leaves it out.
@@ -72,7 +74,8 @@ export const walletKitCalls: readonly Served[] = [
     async run({ accountName }, call) {
       const { wallet, options } = call.node;
       const balances = new Map<string, Sat>();
-      for (const { address, amountSat } of [...wallet.listUnspent('available'), ...wallet.listDeposits()])
+      const utxos = listedUtxos(call.node, 'available', (utxo) => utxo);
+      for (const { address, amountSat } of await whileAwaited(call, utxos))
         balances.set(address, (balances.get(address) ?? 0n) + amountSat);
       const accountWithAddresses = [];
       for (const account of accountsOf(call.node, accountName)) {
@@ -97,11 +100,11 @@ export const walletKitCalls: readonly Served[] = [
   }),
   unary(WalletKit.method.getTransaction, 'GET /v2/wallet/tx', 'onchain:read', {
     fields: ['txid'],
-    async run({ txid }, { node }) {
+    async run({ txid }, call) {
       if (txid === '') throw failure('must provide a transaction hash');
       if (txid.length > 64) throw failure('max hash string length is 64 bytes');
       if (!/^[0-9a-f]+$/i.test(txid)) throw failure('encoding/hex: invalid byte in txid');
-      const [transaction] = await transactionsOf(node, historyOf(node, [txid.toLowerCase()]));
+      const [transaction] = await transactionsWith(call, [txid.toLowerCase()]);
       if (transaction === undefined) throw failure(`can not find transaction: txid ${txid}`);
       return transaction;
     },
@@ -113,7 +116,7 @@ export const walletKitCalls: readonly Served[] = [
       const txids = await sweepsSince(startHeight < 0 ? Infinity : startHeight, call);
       if (!verbose)
         return { sweeps: { case: 'transactionIds' as const, value: { transactionIds: txids.toReversed() } } };
-      const transactions = await transactionsOf(call.node, historyOf(call.node, txids).toReversed());
+      const transactions = await transactionsWith(call, txids);
       return { sweeps: { case: 'transactionDetails' as const, value: { transactions } } };
     },
   }),

@@ -64,7 +64,7 @@ export function checkUtxoTerms({ wallet }: Node, terms: UtxoTerms, utxos?: reado
   if (minConfs > 0 && spendUnconfirmed) throw failure('SpendUnconfirmed set to true with MinConfs > 0');
   const isTooYoung = ({ confirmations }: { confirmations: number }): boolean =>
     confirmations > 0 && confirmations < minConfs;
-  if (wallet.listUnspent('available').some((utxo) => isTooYoung(utxo) && utxos?.includes(outpointText(utxo)) !== false))
+  if (wallet.unspent('available').some((utxo) => isTooYoung(utxo) && utxos?.includes(outpointText(utxo)) !== false))
     throw unsupported(
       'min_confs',
       'the wallet may spend a UTXO with fewer confirmations, so wait, or choose the UTXOs',
@@ -72,13 +72,13 @@ export function checkUtxoTerms({ wallet }: Node, terms: UtxoTerms, utxos?: reado
 }
 
 const unconfirmedOf = ({ wallet }: Node): string[] =>
-  wallet.listUnspent('available').flatMap((utxo) => (utxo.confirmations === 0 ? outpointText(utxo) : []));
+  wallet.unspent('available').flatMap((utxo) => (utxo.confirmations === 0 ? outpointText(utxo) : []));
 
 /** Returns the UTXOs of a request for the whole balance. Runnel adds its unconfirmed change only if that is chosen. */
 export function allOf(node: Node, terms: UtxoTerms, utxos: string[] | undefined): string[] | undefined {
   const unconfirmed = unconfirmedOf(node);
   if (utxos === undefined && terms.spendUnconfirmed && unconfirmed.length > 0)
-    return node.wallet.listUnspent('available').map(outpointText);
+    return node.wallet.unspent('available').map(outpointText);
   if (!terms.spendUnconfirmed && unconfirmed.some((utxo) => utxos?.includes(utxo)))
     throw failure('a chosen UTXO is unconfirmed: set spend_unconfirmed, or wait for a confirmation');
   return utxos;

@@ -7,15 +7,16 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import { onchainBalance } from '../../../api/answers/overview-api.ts';
 import { readBlockTimes } from '../../../api/answers/transactions-api.ts';
+import { listedUtxos } from '../../../api/answers/wallet-api.ts';
 import { MAX_RECIPIENTS } from '../../../api/contract/recipients.ts';
 import { NeedsFullNodeError } from '../../../bitcoin/chain/errors.ts';
 import type { AddressType } from '../../../bitcoin/wallet/address-book.ts';
 import { addressOfScript, addressToScript, bitcoinNetwork } from '../../../bitcoin/wallet/address.ts';
 import type { Payment } from '../../../bitcoin/wallet/coin-selection.ts';
 import type { Movement } from '../../../bitcoin/wallet/history.ts';
-import { STEPS_PER_SLICE } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
-import { stream, unary, type Served } from '../method.ts';
+import { BATCH, pause, whileAwaited } from '../long-work.ts';
+import { stream, unary, type Call, type Served } from '../method.ts';
 import { bursts } from '../serving/event-feeds.ts';
 import { failure, unsupported } from '../status.ts';
 import { secondsOf } from '../values.ts';
@@ -87,7 +88,7 @@ function transactionOf({ wallet, options }: Node, movement: Movement, blockHash:
   };
 }
 
-export async function transactionsOf(node: Node, movements: readonly Movement[]): Promise<RpcTransaction[]> {
+async function transactionsOf(node: Node, movements: readonly Movement[]): Promise<RpcTransaction[]> {
   const untimed = movements.flatMap(({ blockHeight, blockTimeMs }) => (blockTimeMs === undefined && blockHeight) || []);
   await readBlockTimes(node, false, [...new Set(untimed)]);
   const hashes = new Map<number | undefined, string>();
@@ -96,7 +97,6 @@ export async function transactionsOf(node: Node, movements: readonly Movement[])
     const { blockHeight } = movement;
     if (blockHeight !== undefined && !hashes.has(blockHeight)) hashes.set(blockHeight, await hashAt(node, blockHeight));
     transactions.push(transactionOf(node, movement, hashes.get(blockHeight) ?? ''));
-    if (transactions.length % STEPS_PER_SLICE === 0) await new Promise<void>((resume) => node.options.schedule(resume));
   }
   return transactions;
 }
@@ -108,12 +108,25 @@ const hashAt = ({ options }: Node, height: number): Promise<string> =>
     (error: unknown) => (error instanceof NeedsFullNodeError ? '' : Promise.reject(error)),
   );
 
-/** Returns the history, oldest first. */
-export const historyOf = ({ wallet }: Node, txids?: readonly DisplayTxid[]): Movement[] =>
+/** Returns these transactions of the history, oldest first. */
+const historyOf = ({ wallet }: Node, txids: readonly DisplayTxid[]): Movement[] =>
   [
-    ...wallet.deposits.movements().filter(({ txid }) => txids?.includes(txid) !== false),
-    ...wallet.history.page({ limit: 2 ** 31, offset: 0, txids }).movements,
+    ...wallet.deposits.movements().filter(({ txid }) => txids.includes(txid)),
+    ...wallet.history.page({ limit: txids.length, offset: 0, txids }).movements,
   ].toReversed();
+
+/** Reads the transactions in batches, and keeps their order. One that is replaced meanwhile is left out. */
+export async function transactionsWith(call: Call, txids: readonly DisplayTxid[]): Promise<RpcTransaction[]> {
+  const transactions: RpcTransaction[] = [];
+  for (let start = 0; start < txids.length && !call.hangup.hasHappened; start += BATCH) {
+    if (start > 0) await pause(call);
+    const batch = txids.slice(start, start + BATCH);
+    const found = new Map(historyOf(call.node, batch).map((movement) => [movement.txid, movement]));
+    const movements = batch.flatMap((txid) => found.get(txid) ?? []);
+    transactions.push(...(await transactionsOf(call.node, movements)));
+  }
+  return transactions;
+}
 
 const scriptOf = ({ options }: Node, address: string): Uint8Array =>
   addressToScript(address, bitcoinNetwork(options.chainName));
@@ -125,20 +138,28 @@ function outputsOf(node: Node, amounts: Readonly<Record<string, Sat>>): (Payment
   return payees.map(([address, amountSat]) => ({ address, script: scriptOf(node, address), amountSat }));
 }
 
-function utxosOf(node: Node, account: string, minConfs: number, maxConfs: number): Init<typeof pb.UtxoSchema>[] {
+async function utxosOf(
+  call: Call,
+  account: string,
+  minConfs: number,
+  maxConfs: number,
+): Promise<Init<typeof pb.UtxoSchema>[]> {
   if (minConfs < 0) throw failure('min confirmations must be >= 0');
   if (minConfs > maxConfs) throw failure('max confirmations must be >= min confirmations');
   if (!isOwnAccount(account)) return [];
-  return [...node.wallet.listUnspent('available'), ...node.wallet.listDeposits()]
-    .filter(({ confirmations }) => confirmations >= minConfs && confirmations <= maxConfs)
-    .map(({ txid, outputIndex, amountSat, address, confirmations }) => ({
-      addressType: isP2tr(scriptOf(node, address)) ? pb.AddressType.TAPROOT_PUBKEY : pb.AddressType.WITNESS_PUBKEY_HASH,
+  const steps = listedUtxos(call.node, 'available', ({ txid, outputIndex, amountSat, address, confirmations }) => {
+    if (confirmations < minConfs || confirmations > maxConfs) return undefined;
+    const script = scriptOf(call.node, address);
+    return {
+      addressType: isP2tr(script) ? pb.AddressType.TAPROOT_PUBKEY : pb.AddressType.WITNESS_PUBKEY_HASH,
       address,
       amountSat,
-      pkScript: hexOf(scriptOf(node, address)),
+      pkScript: hexOf(script),
       outpoint: outPointOf(`${txid}:${outputIndex}`),
       confirmations: BigInt(confirmations),
-    }));
+    };
+  });
+  return whileAwaited(call, steps);
 }
 
 function textOf(msg: Uint8Array, purpose: 'sign' | 'verify'): string {
@@ -154,17 +175,20 @@ export const walletCalls: readonly Served[] = [
   unary(pb.Lightning.method.getTransactions, 'GET /v1/transactions', 'onchain:read', {
     // lnd lists the transactions of all accounts, whichever one is named.
     fields: ['startHeight', 'endHeight', 'account', 'indexOffset', 'maxTransactions'],
-    async run({ startHeight, endHeight, indexOffset, maxTransactions }, { node }) {
+    async run({ startHeight, endHeight, indexOffset, maxTransactions }, call) {
       // A negative height stands for the unconfirmed transactions. lnd also takes the two heights in reverse order.
       const [start, end] = [startHeight < 0 ? Infinity : startHeight, endHeight <= 0 ? Infinity : endHeight];
-      const inRange = historyOf(node).filter(
-        ({ blockHeight = Infinity }) => blockHeight >= Math.min(start, end) && blockHeight <= Math.max(start, end),
-      );
-      if (start > end) inRange.reverse();
-      const page = inRange.slice(indexOffset, indexOffset + (maxTransactions || Infinity));
+      const { deposits, history } = call.node.wallet;
+      const page = deposits.txidsBetween(history, {
+        minHeight: Math.min(start, end),
+        maxHeight: Math.max(start, end),
+        isNewestFirst: start > end,
+        offset: indexOffset,
+        limit: maxTransactions || Infinity,
+      });
       if (page.length === 0) return {};
       return {
-        transactions: await transactionsOf(node, start > end ? page : page.toReversed()),
+        transactions: await transactionsWith(call, start > end ? page : page.toReversed()),
         firstIndex: BigInt(indexOffset),
         lastIndex: BigInt(indexOffset + page.length - 1),
       };
@@ -173,7 +197,8 @@ export const walletCalls: readonly Served[] = [
   stream(pb.Lightning.method.subscribeTransactions, 'GET /v1/transactions/subscribe', 'onchain:read', {
     // The request is that of GetTransactions, and lnd reads nothing of it.
     fields: ['startHeight', 'endHeight', 'account', 'indexOffset', 'maxTransactions'],
-    async *run(_request, { node, hangup }) {
+    async *run(_request, call) {
+      const { node, hangup } = call;
       // A set cannot outgrow the wallet's history, however slow the client is.
       const changed = new Set<DisplayTxid>();
       for await (const _ of bursts<DisplayTxid>(
@@ -183,7 +208,8 @@ export const walletCalls: readonly Served[] = [
       )) {
         const txids = [...changed];
         changed.clear();
-        if (txids.length > 0) yield* await transactionsOf(node, historyOf(node, txids));
+        const oldestFirst = historyOf(node, txids).map(({ txid }) => txid);
+        yield* await transactionsWith(call, oldestFirst);
       }
     },
   }),
@@ -196,7 +222,7 @@ export const walletCalls: readonly Served[] = [
       const { confirmedSat, unconfirmedSat, reservedSat, frozenSat = 0n, reservedForFeesSat } = onchainBalance(node);
       const totalBalance = confirmedSat + unconfirmedSat - frozenSat;
       const confirmedBalance = node.wallet
-        .listUnspent('available')
+        .unspent('available')
         .reduce((sum, utxo) => (utxo.confirmations >= Math.max(1, minConfs) ? sum + utxo.amountSat : sum), 0n);
       const balances = { confirmedBalance, unconfirmedBalance: totalBalance - confirmedBalance };
       return {
@@ -258,14 +284,14 @@ export const walletCalls: readonly Served[] = [
   }),
   unary(pb.Lightning.method.listUnspent, 'GET /v1/utxos', 'onchain:read', {
     fields: ['minConfs', 'maxConfs', 'account'],
-    run: async ({ account, minConfs, maxConfs }, { node }) => ({ utxos: utxosOf(node, account, minConfs, maxConfs) }),
+    run: async ({ account, minConfs, maxConfs }, call) => ({ utxos: await utxosOf(call, account, minConfs, maxConfs) }),
   }),
   unary(WalletKit.method.listUnspent, 'POST /v2/wallet/utxos', 'onchain:read', {
     fields: ['minConfs', 'maxConfs', 'account', 'unconfirmedOnly'],
-    async run({ account, minConfs, maxConfs, unconfirmedOnly }, { node }) {
+    async run({ account, minConfs, maxConfs, unconfirmedOnly }, call) {
       if (unconfirmedOnly && (minConfs !== 0 || maxConfs !== 0))
         throw failure('min_confs and max_confs must be zero if unconfirmed_only is true');
-      return { utxos: utxosOf(node, account, minConfs, unconfirmedOnly ? 0 : maxConfs || Infinity) };
+      return { utxos: await utxosOf(call, account, minConfs, unconfirmedOnly ? 0 : maxConfs || Infinity) };
     },
   }),
   unary(pb.Lightning.method.estimateFee, 'GET /v1/transactions/fee', 'onchain:read', {

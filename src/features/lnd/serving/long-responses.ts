@@ -1,37 +1,25 @@
 /** Encodes a response with long lists in steps. At once, mainnet's graph would stop the node for more than a second. */
-import { create, toBinary, type DescField, type DescMessage, type JsonObject } from '@bufbuild/protobuf';
-import { concat, fromString } from 'uint8arrays';
+import { create, toBinary, type DescMessage, type JsonObject } from '@bufbuild/protobuf';
+import { concat } from 'uint8arrays';
+import { inPieces, jsonBytes, longListsOf } from '../../../api/long-lists.ts';
 import type { Steps } from '../../../common/runtime/slices.ts';
 import { jsonOf } from './rest-mapping.ts';
 
-const [MAX_AT_ONCE, ITEMS_PER_STEP] = [500, 10];
-
-type Fields = Readonly<Record<string, unknown>>;
-
-export const longListsOf = ({ fields }: DescMessage, response: object): DescField[] =>
-  fields.filter(
-    ({ fieldKind, localName }) =>
-      fieldKind === 'list' && (((response as Fields)[localName] as unknown[] | undefined)?.length ?? 0) > MAX_AT_ONCE,
-  );
-
 /** In protobuf, messages that follow each other read as one, whose lists are joined. */
 export function* encoded(schema: DescMessage, response: object, isJson: boolean): Steps<Uint8Array> {
-  const lists = longListsOf(schema, response);
-  const rest = create(schema, { ...response, ...Object.fromEntries(lists.map(({ localName }) => [localName, []])) });
-  const chunks: Uint8Array[] = [];
-  for (const [place, { name, localName }] of lists.entries()) {
-    const items = (response as Fields)[localName] as unknown[];
-    for (let start = 0; start < items.length; start += ITEMS_PER_STEP) {
-      const piece = create(schema, { [localName]: items.slice(start, start + ITEMS_PER_STEP) });
-      const before = start > 0 ? ',' : `${place > 0 ? '],' : '{'}"${name}":[`;
-      const text = isJson && JSON.stringify((jsonOf(schema, piece) as JsonObject)[name]).slice(1, -1);
-      chunks.push(text === false ? toBinary(schema, piece) : fromString(before + text));
-      yield;
-    }
+  const lists = longListsOf(response);
+  const rest = create(schema, { ...response, ...Object.fromEntries(lists.map(([localName]) => [localName, []])) });
+  if (isJson) {
+    const named = lists.map(([localName, items]) => [schema.field[localName]?.name ?? '', localName, items] as const);
+    const localNames = new Map(named.map(([name, localName]) => [name, localName]));
+    const fields = Object.fromEntries(named.map(([name, , items]) => [name, items]));
+    return yield* jsonBytes(
+      { ...(jsonOf(schema, rest) as JsonObject), ...fields },
+      (piece, name) => (jsonOf(schema, create(schema, { [localNames.get(name) ?? '']: piece })) as JsonObject)[name],
+    );
   }
-  if (!isJson) return concat([...chunks, toBinary(schema, rest)]);
-  const others = Object.entries(jsonOf(schema, rest) as JsonObject)
-    .filter(([key]) => !lists.some(({ name }) => name === key))
-    .map(([key, value]) => `,"${key}":${JSON.stringify(value)}`);
-  return concat([...chunks, fromString(`]${others.join('')}}`)]);
+  const chunks: Uint8Array[] = [];
+  for (const [localName, items] of lists)
+    chunks.push(concat(yield* inPieces(items, (piece) => toBinary(schema, create(schema, { [localName]: piece })))));
+  return concat([...chunks, toBinary(schema, rest)]);
 }

@@ -12,19 +12,22 @@ import { Answerer } from '../../../api/answerer.ts';
 import { coreContract, type CoreContract, type NodeApi } from '../../../api/contract.ts';
 import { answerTo } from '../../../api/error-answer.ts';
 import { errorKinds } from '../../../api/errors.ts';
+import { Turns } from '../../../api/long-calls.ts';
+import { longListsOf } from '../../../api/long-lists.ts';
 import { isAllowed } from '../../../api/rights.ts';
 import type { Token } from '../../../api/tokens/token.ts';
 import { Hangup } from '../../../common/hangup.ts';
+import { during } from '../../../common/runtime/activity.ts';
 import { GateClosedError } from '../../../common/runtime/gate.ts';
 import type { Node } from '../../../node/node.ts';
 import { allowOnly } from '../fields.ts';
 import { MAX_CALLS } from '../limits.ts';
-import { Turns, whileAwaited } from '../long-work.ts';
+import { whileAwaited } from '../long-work.ts';
 import { Macaroons } from '../macaroons.ts';
 import { isDuplex, type Ask, type Call, type Served } from '../method.ts';
 import { Code, failure, StatusError } from '../status.ts';
 import { bursts, EventFeeds, queued } from './event-feeds.ts';
-import { encoded, longListsOf } from './long-responses.ts';
+import { encoded } from './long-responses.ts';
 
 /** An idle stream ends at most this long after its token was revoked. */
 const SWEEP_MS = 5_000;
@@ -188,6 +191,7 @@ export class LndService {
       up,
       macaroons: this.macaroons,
       schedule: (run) => {
+        // A call waits for its turn only at its first pause, so short calls never wait.
         // A stream holds one batch at a time, and would never end its turn.
         if (methodKind !== 'unary') return void node.options.schedule(run);
         void (turn ??= this.#turns.take(token?.id, built)).then(() => node.options.schedule(run));
@@ -198,9 +202,9 @@ export class LndService {
       changes: (types, paymentHash) => bursts(hangup, this.#feeds.sourceOf(types, paymentHash)),
     };
     if (hangup.hasHappened) return;
-    const result = served.run(input as never, call);
+    const result = during(`lnd call ${served.method.name}`, () => served.run(input as never, call));
     for await (const response of Symbol.asyncIterator in result ? result : [result]) {
-      const isLong = methodKind === 'unary' && !hangup.hasHappened && longListsOf(output, response).length > 0;
+      const isLong = methodKind === 'unary' && !hangup.hasHappened && longListsOf(response).length > 0;
       const bytes = isLong ? await whileAwaited(call, encoded(output, response, exchange.isJson === true)) : undefined;
       built.announce();
       if (!node.gate.isOpen) await node.gate.passed();

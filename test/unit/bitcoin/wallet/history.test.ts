@@ -1,5 +1,6 @@
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, vi } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { Deposits } from '../../../../src/bitcoin/wallet/deposits.ts';
 import { WalletHistory } from '../../../../src/bitcoin/wallet/history.ts';
 import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../../harness/wallet/fixtures.ts';
 
@@ -41,6 +42,45 @@ describe("a wallet's history", () => {
     [{ offset: 1, limit: 1 }, [1]],
   ])('with %o has the transactions %j', (query, numbers) => {
     expect(numbersIn(query)).toEqual(numbers);
+  });
+
+  it('is read by heights in both orders, with the deposits as its newest part', () => {
+    const deposits = new Deposits(Boolean, () => false);
+    const arrived = [2, 3].map((index) => foreignTransaction([{ script: scriptOf(0, index), amountSat: 1_000n }]));
+    deposits.add(arrived);
+    const all = [...txids, ...arrived.map((each) => each.getId())];
+    const heights = [1, 2, Infinity, Infinity, Infinity];
+    const ranges = [
+      [0, Infinity],
+      [2, 2],
+      [2, Infinity],
+      [Infinity, Infinity],
+    ] as const;
+    for (const [minHeight, maxHeight] of ranges)
+      for (const isNewestFirst of [false, true])
+        for (const offset of [0, 1, 2, 3, 4, 5])
+          for (const limit of [1, 2, Infinity]) {
+            const inRange = all.filter((_, index) => heights[index]! >= minHeight && heights[index]! <= maxHeight);
+            expect(deposits.txidsBetween(history, { minHeight, maxHeight, isNewestFirst, offset, limit })).toEqual(
+              (isNewestFirst ? inRange.toReversed() : inRange).slice(offset, offset + limit),
+            );
+          }
+  });
+
+  it('is searched by an index, for a page, for the first digits of a txid and for what is unconfirmed', () => {
+    const reads = vi.spyOn(database, 'all');
+    history.txidsBetween({ minHeight: 0, maxHeight: Infinity, isNewestFirst: false, offset: 1, limit: 1 });
+    const found = [{ txidPrefix: txids[1]!.slice(0, 8) }, 'unconfirmed' as const].map((filter) =>
+      wallet.listTransactions(9, filter).map(({ txid }) => txids.indexOf(txid)),
+    );
+    const queries = [...reads.mock.calls];
+    reads.mockRestore();
+    const plans = queries.map(([sql, ...values]) =>
+      database.all<{ detail: string }>(`EXPLAIN QUERY PLAN ${sql}`, ...values).map(({ detail }) => detail),
+    );
+    expect(found).toEqual([[1], [2]]);
+    expect(plans.map(([first]) => first?.split(' ')[0])).toEqual(['SEARCH', 'SEARCH', 'SEARCH']);
+    expect(plans[0]).toHaveLength(1);
   });
 
   it('is read page by page, or by txids', () => {

@@ -3,6 +3,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { sumOf } from '../../../../protocols/units.ts';
 import { overviewOf } from '../../../../src/api/answers/overview-api.ts';
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { spliceOrder } from '../../../../src/devnet/testing/simulated/splices.ts';
@@ -19,7 +20,7 @@ it('changes only by fees while channels open, splice and close', async () => {
   mesh.allowsHardship = true;
   const [alice, bob] = mesh.nodes as [MeshNode, MeshNode];
   const shownMsat = () =>
-    sumOf(balanceParts(JSON.parse(JSON.stringify(overviewOf(alice.node), asText))).map(([, msat]) => msat));
+    sumOf(balanceParts(JSON.parse(JSON.stringify(atOnce(overviewOf(alice.node)), asText))).map(([, msat]) => msat));
   const channel = () => channelsOf(alice).at(-1)!;
 
   async function follow(what: string, act: () => Promise<unknown>): Promise<void> {
