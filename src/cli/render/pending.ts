@@ -3,7 +3,7 @@ import { maxOf, sumOf } from '../../../protocols/units.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { localTime } from '../../common/local-time.ts';
-import { counted, list, paragraph, section, table } from '../../common/text.ts';
+import { counted, harmless, list, paragraph, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { satCell, satIfAny } from './cells.ts';
 import { channelStateText } from './closing.ts';
@@ -14,10 +14,16 @@ type Pending = Output<'pending'>;
 type PendingChannel = Pending['channels'][number];
 type Alarm = Pending['alarms'][number];
 
+/** With more pending channels than this, the brief text has a summary, and a row for so many of the most urgent. */
+const MAX_CHANNELS = 10;
+/** The brief text then shows so many alarms with the same code, since each channel may have raised one. */
+const MAX_ALIKE_ALARMS = 3;
+
 export const renderPending = (pending: Pending): string => pendingText(pending, () => false);
 
-/** Summarizes the cooperative closes that have paid out, and renders everything else in full. */
-export const briefPending = (pending: Pending): string => pendingText(pending, isPaidOut);
+/** Summarizes many channels, or else the cooperative closes that have paid out. Renders everything else in full. */
+export const briefPending = (pending: Pending): string =>
+  pendingText(pending, isPaidOut, pending.channels.length > MAX_CHANNELS);
 
 function pendingText(
   {
@@ -32,10 +38,13 @@ function pendingText(
     blockHeight,
   }: Pending,
   isBrief: (channel: PendingChannel) => boolean,
+  isSummary = false,
 ): string {
   const parts = [
-    ...(alarms.length > 0 ? [section('ALARMS', renderAlarms(alarms))] : []),
-    ...channels.map((channel) => renderPendingChannel(channel, isBrief(channel))),
+    ...(alarms.length > 0 ? [section('ALARMS', (isSummary ? summarizeAlarms : renderAlarms)(alarms))] : []),
+    ...(isSummary
+      ? summarizeChannels(channels)
+      : channels.map((channel) => renderPendingChannel(channel, isBrief(channel)))),
     ...renderPendingSplices(splices),
     ...(transactions.length > 0 ? [section('unconfirmed transactions', renderTransactions(transactions))] : []),
     ...(streams.length > 0 ? [section('stream channels', renderStreams({ streams }))] : []),
@@ -55,6 +64,55 @@ export function renderAlarms(alarms: readonly Alarm[]): string {
       return section(title, paragraph(`${message}\nWhat to do: ${advice}`));
     })
     .join('\n');
+}
+
+function summarizeAlarms(alarms: readonly Alarm[]): string {
+  return [...Map.groupBy(alarms, ({ code }) => code)]
+    .map(([code, alike]) => {
+      const more = alike.length - MAX_ALIKE_ALARMS;
+      const rest = more > 0 ? `\n… and ${counted(more, 'more alarm')} ${harmless(code)}` : '';
+      return renderAlarms(alike.slice(0, MAX_ALIKE_ALARMS)) + rest;
+    })
+    .join('\n');
+}
+
+const stateOf = ({ state, closing }: PendingChannel): string => channelStateText(state, closing?.kind);
+
+/** Returns the first height from which the peer can claim an output that is due to us. */
+const deadlineOf = ({ outputs }: PendingChannel): number =>
+  Math.min(...outputs.map(({ account, deadline = Infinity }) => (account === 'limbo' ? deadline : Infinity)));
+
+const isUnconfirmed = ({ closing }: PendingChannel): boolean => !closing?.confirmations;
+
+/** The earliest deadline comes first, then what has not confirmed, and then the largest amount. */
+const byUrgency = (a: PendingChannel, b: PendingChannel): number =>
+  deadlineOf(a) - deadlineOf(b) ||
+  Number(isUnconfirmed(b)) - Number(isUnconfirmed(a)) ||
+  Number(b.totals.limboSat - a.totals.limboSat);
+
+function summarizeChannels(channels: readonly PendingChannel[]): string[] {
+  const pendingIn = (some: readonly PendingChannel[]): string =>
+    some.some(isUnknown) ? 'unknown' : formatSat(sumOf(some.map(({ totals }) => totals.limboSat)));
+  const states = [...Map.groupBy(channels, stateOf)].map(([state, some]) => [state, some.length, pendingIn(some)]);
+  const urgent = channels
+    .toSorted(byUrgency)
+    .slice(0, MAX_CHANNELS)
+    .map((channel) => [
+      channel.shortChannelId ?? channel.channelId.slice(0, 16),
+      channel.alias ?? channel.nodeId.slice(0, 12),
+      pendingIn([channel]),
+      Number.isFinite(deadlineOf(channel)) ? deadlineOf(channel) : undefined,
+      briefProgress(channel),
+    ]);
+  const rest =
+    '`runnel channel <channel>` shows one channel, and `runnel pending --verbose` shows all with their outputs.';
+  return [
+    section(counted(channels.length, 'pending channel'), table(['STATE', 'CHANNELS', 'PENDING'], states, '')),
+    section(
+      `the ${MAX_CHANNELS} most urgent`,
+      `${table(['CHANNEL', 'PEER', 'PENDING', 'DEADLINE', 'PROGRESS'], urgent, '')}\n${rest}`,
+    ),
+  ];
 }
 
 /**

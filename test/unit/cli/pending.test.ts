@@ -46,6 +46,25 @@ describe('runnel pending', () => {
     expect(stdout).not.toMatch(/ $/m);
   });
 
+  it('summarizes many closes with the most urgent first, and shows all with --verbose or --json', async () => {
+    const channels = Array.from({ length: 446 }, (_, index) => ({
+      ...closing,
+      shortChannelId: `200x${index}x0`,
+      outputs: closing.outputs.map((output) => ({ ...output, deadline: index === 300 ? 120 : undefined })),
+      totals: { ...closing.totals, limboSat: BigInt(index) },
+    }));
+    const alarms = channels.map(() => pending.alarms[0]!);
+    await start({ pending: async () => ({ ...pending, channels, alarms }) });
+    const { stdout } = await runnel('pending');
+    expect(stdout.split('\n').length).toBeLessThan(60);
+    expect(cells(stdout, 'force closing')).toEqual(['force closing (by us)', '446', '99\u202f235 sat']);
+    expect(stdout.match(/200x\d+x0/g)?.slice(0, 3)).toEqual(['200x300x0', '200x445x0', '200x444x0']);
+    expect(stdout).toContain('… and 443 more alarms');
+    expect(stdout).toContain('`runnel pending --verbose` shows all');
+    for (const flag of ['--verbose', '--json'])
+      expect((await runnel('pending', flag)).stdout.match(/200x\d+x0/g)).toHaveLength(446);
+  });
+
   it('shows our commitment that waits, since when, and what raises its fee', async () => {
     const bump = { txid: 'cd'.repeat(32), feeSat: 1_500n, feeratePerKw: 5_000, sinceHeight: 100 };
     const waiting = {
