@@ -1,7 +1,7 @@
 # The scripts beside this file source it. It checks Node.js, and hands the installation and the build to scripts/setup.
 # shellcheck shell=bash
 
-cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
+cd "${BASH_SOURCE[0]%/*}/.." || exit 1
 
 say() { printf '%s\n' "$*" >&2; }
 
@@ -16,15 +16,11 @@ help_of() {
 }
 
 require_node() {
-  local wanted='Runnel needs Node.js 26 or later (with npm); see https://nodejs.org'
   if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
-    say "node or npm was not found on the PATH. $wanted"
+    say 'node or npm was not found on the PATH. Runnel needs Node.js 26 or later (with npm); see https://nodejs.org'
     exit 1
   fi
-  if ! node -e 'process.exit(parseInt(process.versions.node, 10) >= 26 ? 0 : 1)'; then
-    say "$(command -v node) is Node.js $(node --version). $wanted"
-    exit 1
-  fi
+  node scripts/setup/require-node.cjs || exit 1
 }
 
 # Installs the packages, and builds these steps of scripts/setup/steps.mjs, unless they are up to date.

@@ -1,9 +1,9 @@
 /** Brings a checkout's packages and its build up to date. Processes that do so at the same time wait for each other. */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root, say, SetupError } from './commands.mjs';
 import { withLock } from './lock.mjs';
-import { A_CHART, groups, STAMPS, steps } from './steps.mjs';
+import { A_CHART, groups, sourcePaths, STAMPS, steps } from './steps.mjs';
 
 /** @import { Step } from './steps.mjs' */
 
@@ -78,4 +78,24 @@ export async function prepare(names) {
     await runTogether(wanted.filter((step) => step === steps.packages));
     await runTogether(wanted);
   });
+}
+
+/**
+ * Writes the note from which `scripts/runnel` tells, without Node.js, that these steps are still up to date. They are
+ * while each output exists, and no input has changed since the note's time, which is the start of this process.
+ *
+ * @type {(path: string, names: readonly string[]) => void}
+ */
+export function writeNote(path, names) {
+  const asked = [...new Set(names.flatMap(withNeeds))];
+  const inputs = [...sourcePaths(), ...asked.map(({ stamp }) => stamp)];
+  const lines = [...inputs.map((input) => `input ${input}\n`), ...asked.map(({ output }) => `output ${output}\n`)];
+  const [draft, start] = [join(root, `${path}.${process.pid}`), new Date(performance.timeOrigin)];
+  try {
+    writeFileSync(draft, lines.join(''));
+    utimesSync(draft, start, start);
+    renameSync(draft, join(root, path));
+  } catch {
+    // Whoever may not write to the checkout gets the full check each time.
+  }
 }

@@ -30,6 +30,11 @@ const filesIn = (folder) =>
     .filter(({ name }) => name !== 'node_modules' && !name.startsWith('.'))
     .flatMap((entry) => (entry.isDirectory() ? filesIn(`${folder}/${entry.name}`) : `${folder}/${entry.name}`));
 
+const settingFiles = () => readdirSync(root).filter((name) => SETTINGS.test(name));
+
+/** Returns the files and folders that the builds read. */
+export const sourcePaths = () => [...settingFiles(), ...SOURCES];
+
 /** @type {string | undefined} */
 let sources;
 
@@ -45,7 +50,7 @@ export const keepBuild = () => void (keepsBuild = true);
 function stateOfSources() {
   if (keepsBuild && existsSync(join(root, STAMPS, 'modules'))) return read(`${STAMPS}/modules`);
   if (sources !== undefined) return sources;
-  const paths = [...readdirSync(root).filter((name) => SETTINGS.test(name)), ...SOURCES.flatMap(filesIn)];
+  const paths = [...settingFiles(), ...SOURCES.flatMap(filesIn)];
   const times = paths.map((path) => `${path} ${statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs}`);
   return (sources = createHash('sha256').update(times.join('\n')).digest('hex'));
 }
