@@ -42,13 +42,20 @@ const SHAPING = [
   '[\\u0600-\\u0605\\u06dd\\u070f\\u0890\\u0891\\u08e2\\u{110bd}\\u{110cd}]',
 ].join('|');
 
-const HARMFUL = new RegExp(`(${SHAPING})|[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}\\p{Cs}]`, 'gu');
+/** Most texts have only printable ASCII, the separator of digits and the ellipsis. */
+const PLAIN = /^[ -~\u202f…]*$/;
+/** This pattern is made at its first use, which takes a tenth of a command's time. */
+let harmful: RegExp | undefined;
 
 /**
  * Replaces every character by U+FFFD that moves a terminal's cursor, ends a line, changes the direction of reading or
  * cannot be seen.
  */
-export const harmless = (text: string): string => text.replace(HARMFUL, (_, shaping?: string) => shaping ?? '\ufffd');
+export function harmless(text: string): string {
+  if (PLAIN.test(text)) return text;
+  harmful ??= new RegExp(`(${SHAPING})|[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}\\p{Cs}]`, 'gu');
+  return text.replace(harmful, (_, shaping?: string) => shaping ?? '\ufffd');
+}
 
 /** Cuts a text to `most` characters. It drops the middle, since a reason often follows the request that it quotes. */
 export function shortened(text: string, most: number): string {

@@ -2,6 +2,8 @@ import { hexToBytes } from '@noble/hashes/utils.js';
 import { RunnelError } from './errors.ts';
 import { hexOf } from './hex.ts';
 
+export { parseJson } from './parse-json.ts';
+
 /** Deeper nesting is a cycle or an attack. The code below is recursive. */
 const MAX_DEPTH = 256;
 /** No amount has more digits, and to read millions of them takes a minute. */
@@ -149,13 +151,4 @@ function unsupported(what: string): JsonError {
 
 function malformed(what: string): JsonError {
   return new JsonError('json_malformed', `expected JSON as encodeJson writes it, got ${what}`);
-}
-
-/** Returns undefined if the text is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -8,16 +8,19 @@ import { build, type Metafile, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
 import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
+import { commandLineRewrite } from './bundling/command-line.ts';
 import { keyChecks } from './bundling/key-checks.ts';
 import { lazyHttp } from './bundling/lazy-http.ts';
 import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
 import { inAscii } from './bundling/one-byte.ts';
 import { oneCopy } from './bundling/one-copy.ts';
+import { precomputed } from './bundling/precomputed.ts';
 import { withZodNamespace } from './bundling/zod-namespace.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
+const COMMANDER = resolve('node_modules/commander');
 
 /** These libraries start whole nodes, so they are bundled with the programs. `package.json` exports them from there. */
 const TEST_LIBRARIES = {
@@ -41,16 +44,18 @@ const COMMON_JS_ON_DEMAND = ['socks', 'yaml'];
 const BUILD_ONLY = ['elkjs'];
 
 /** Gives each module the URL that it has in `dist`, since it finds pages and workers from there. */
-const ownUrls: Plugin = {
-  name: 'own-urls',
+const ownModules = (rewrite = (_path: string, code: string): string => code): Plugin => ({
+  name: 'own-modules',
   setup(bundler) {
     bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
-      if (!path.startsWith(DIST + sep)) return undefined;
+      if (!path.startsWith(DIST + sep) && !path.startsWith(COMMANDER + sep)) return undefined;
       const url = `new URL(${JSON.stringify(relative(OUT, path))}, import.meta.url).href`;
-      return { contents: withZodNamespace(readFileSync(path, 'utf8')).replaceAll('import.meta.url', url) };
+      return {
+        contents: rewrite(path, withZodNamespace(readFileSync(path, 'utf8')).replaceAll('import.meta.url', url)),
+      };
     });
   },
-};
+});
 
 /**
  * The bundles load these modules from `dist`, as the other libraries do. A test or a scenario may use both, and
@@ -68,15 +73,12 @@ const sharedErrors: Plugin = {
   },
 };
 
-const PLUGINS: readonly Plugin[] = [ownUrls, sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp];
+const PLUGINS: readonly Plugin[] = [sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp];
 
 const outputs: Metafile['outputs'] = {};
 
 /** Bundles the sources with shared chunks, and returns the files that went into them. */
-async function bundle(
-  sources: Readonly<Record<string, string>>,
-  plugins: readonly Plugin[] = PLUGINS,
-): Promise<string[]> {
+async function bundle(sources: Readonly<Record<string, string>>, plugins: readonly Plugin[]): Promise<string[]> {
   const { metafile } = await build({
     entryPoints: Object.entries(sources).map(([out, source]) => ({
       out,
@@ -91,7 +93,7 @@ async function bundle(
     external: [...WITH_BINARIES, ...ONCE_A_PROCESS, ...COMMON_JS_ON_DEMAND, ...BUILD_ONLY],
     // Packages in CommonJS ask for the modules of Node.js with `require`.
     banner: {
-      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+      js: "const require = globalThis.process.getBuiltinModule('node:module').createRequire(import.meta.url);",
     },
     // V8 keeps the text of every module in memory. Names stay as they are, so that stack traces can be read.
     minifyWhitespace: true,
@@ -110,10 +112,15 @@ async function bundle(
   return Object.keys(metafile.inputs);
 }
 
-rmSync(OUT, { recursive: true, force: true });
+for (const folder of [OUT, join(DIST, '.compile-cache')]) rmSync(folder, { recursive: true, force: true });
 // Shared with the others, the daemon's code would be split into four times as many files, which take time and memory.
 const { runneld, signer, ...otherPrograms } = programSources;
-const inputs = [await bundle({ runneld }), await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS })];
+const tables = precomputed(OUT);
+const rewrite = await commandLineRewrite([tables, sharedErrors]);
+const inputs = [
+  await bundle({ runneld }, [ownModules(), ...PLUGINS]),
+  await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS }, [tables, ownModules(rewrite), ...PLUGINS]),
+];
 // Plugins replace or rewrite modules, and the process with the seed must run the source that an auditor reads.
 const ofSigner = await bundle({ signer }, []);
 inputs.push(ofSigner);

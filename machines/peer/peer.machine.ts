@@ -1,9 +1,10 @@
 import { equals } from 'uint8arrays';
 import { and, assertEvent, assign, not, or, setup, stateIn } from 'xstate';
 import { ALL_CHANNELS } from '../../protocols/wire/bolt1.ts';
-import { combineFeatures, missingDependencies, missingRequired } from '../../protocols/wire/features.ts';
+import { combineFeatures, missingDependencies } from '../../protocols/wire/features.ts';
 import type { Message, MessageOf } from '../../protocols/wire/messages.ts';
 import { joined, peerText, printable, type PeerText } from '../../protocols/wire/peer-text.ts';
+import { missingRequired } from '../../protocols/wire/required-features.ts';
 
 /** A peer's machine wants these things done. The runtime does them in this order. */
 export type PeerEffect =

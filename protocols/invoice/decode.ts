@@ -11,8 +11,9 @@ import {
 } from './invoice.ts';
 import { BLINDED_PATH_LETTER, HASH_WORDS, KEY_WORDS } from './layout.ts';
 import type { Currency } from './prefix.ts';
+import { signedHash } from './signed-hash.ts';
 import { splitInvoice, taggedFields } from './split.ts';
-import { signedHash, wordsToBytes, type Words } from './words.ts';
+import { wordsToBytes, type Words } from './words.ts';
 
 /** Collects an invoice's tagged fields during decoding. */
 interface Draft {

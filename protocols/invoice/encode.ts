@@ -5,7 +5,8 @@ import * as fields from './fields.ts';
 import type { InvoiceFields } from './invoice.ts';
 import { BLINDED_PATH_LETTER, MAX_INVOICE_LENGTH, SIGNATURE_WORDS, TAG_LETTERS, TIMESTAMP_WORDS } from './layout.ts';
 import { encodePrefix } from './prefix.ts';
-import { bytesToWords, numberToWords, signedHash } from './words.ts';
+import { signedHash } from './signed-hash.ts';
+import { bytesToWords, numberToWords } from './words.ts';
 
 /**
  * Encodes and signs an invoice (BOLT 11). Fields that are absent from `invoice` are omitted. Throws `InvoiceError` if a

@@ -1,6 +1,3 @@
-import { fromString } from 'uint8arrays/from-string';
-import { sha256 } from '../crypto/hash.ts';
-
 /** The data of a Bech32 string, as a list of 5-bit numbers ("words"). */
 export type Words = readonly number[];
 
@@ -37,21 +34,10 @@ export function wordsToBytes(words: Words): Uint8Array | undefined {
 }
 
 /**
- * Returns the hash that the payee signs. It covers the prefix and the data part without the signature. The data is
- * padded with zero bits to a whole number of bytes (BOLT 11, "Data Part").
- */
-export function signedHash(prefix: string, words: Words): Uint8Array {
-  const before = fromString(prefix);
-  const signed = new Uint8Array(before.length + Math.ceil((words.length * 5) / 8));
-  signed.set(before);
-  return sha256(packWords(words, signed, before.length));
-}
-
-/**
  * Packs 5-bit `words` into `bytes`, starting at `offset`. If the last bits do not fill a whole byte, they are written
  * only if `bytes` has room for another byte.
  */
-function packWords(words: Words, bytes: Uint8Array, offset: number): Uint8Array {
+export function packWords(words: Words, bytes: Uint8Array, offset: number): Uint8Array {
   let held = 0;
   let bits = 0;
   for (let at = 0; at < words.length; at++) {

@@ -1,5 +1,3 @@
-import { peerText, type PeerText } from './peer-text.ts';
-
 interface Feature {
   /** The feature's even bit, which marks it as compulsory. The odd bit `bit + 1` marks it as optional. */
   readonly bit: number;
@@ -58,7 +56,7 @@ export const FEATURES = {
 export type FeatureName = keyof typeof FEATURES;
 
 const named = Object.entries(FEATURES) as [FeatureName, Feature & { readonly dependsOn?: FeatureName }][];
-const byBit = new Map(named.map(([name, feature]) => [feature.bit, { name, ...feature }]));
+export const featuresByBit = new Map(named.map(([name, feature]) => [feature.bit, { name, ...feature }]));
 
 /**
  * Encodes features as a bitfield of minimal length. A `required` feature sets its even bit, and an `optional` feature
@@ -131,23 +129,8 @@ export function combineFeatures(a: Uint8Array, b: Uint8Array): Uint8Array {
 export function namedFeatures(features: Uint8Array): string[] {
   return featureBits(features).map((bit) => {
     const even = bit - (bit % 2);
-    const name = byBit.get(even)?.name;
+    const name = featuresByBit.get(even)?.name;
     return name === undefined ? `bit ${bit}` : `${name} (${bit === even ? 'required' : 'optional'})`;
-  });
-}
-
-/**
- * Lists the features that are compulsory in `theirs` but missing from `ours`, such as `option_anchors` or `bit 100`. If
- * a peer requires such a feature, we must disconnect (BOLT 1). If a channel or node in gossip requires such a feature,
- * we must not route through that channel or node (BOLT 7).
- */
-export function missingRequired(theirs: Uint8Array, ours: Uint8Array): PeerText[] {
-  return featureBits(theirs).flatMap((bit) => {
-    if (bit % 2 === 1 || hasFeatureBit(ours, bit) || hasFeatureBit(ours, bit + 1)) return [];
-    const feature = byBit.get(bit);
-    return feature?.assumed === true || feature?.isRestriction === true
-      ? []
-      : [feature === undefined ? peerText`bit ${bit}` : peerText`${feature.name}`];
   });
 }
 

@@ -1,35 +1,32 @@
-import { z } from 'zod';
+import type { z } from 'zod';
 import type { RunnelError } from '../../protocols/errors.ts';
 import { abridged, firstProblems, MAX_PROBLEMS } from '../common/input/error-size.ts';
 import { ApiError, ConnectionError, kindOfStatus, type ErrorKind } from './api-error.ts';
+import type { ErrorBody } from './error-body.ts';
 
+export type { ErrorBody };
 export { ApiError, ConnectionError, errorKinds, kindOfStatus, type ErrorKind } from './api-error.ts';
 
-/** Describes an error in an answer's body. */
-export const errorBody = z
-  .object({
-    code: z.string().meta({ description: 'Stable, machine-readable error code' }),
-    message: z.string().meta({ description: 'Human-readable description of the error' }),
-    details: z.record(z.string(), z.unknown()),
-    hint: z.string().optional().meta({ description: 'What to do next' }),
-  })
-  .meta({ id: 'Error' });
-export type ErrorBody = z.output<typeof errorBody>;
+/** Does the work of the schema `errorBody`, since every command loads this file, and most need no zod. */
+function isErrorBody(json: unknown): json is ErrorBody {
+  const { code, message, details, hint = '' } = Object(json) as Record<string, unknown>;
+  const hasDetails = typeof details === 'object' && details !== null && !Array.isArray(details);
+  return hasDetails && [code, message, hint].every((text) => typeof text === 'string');
+}
 
 /**
  * Returns the error in an answer whose status is not 200. It is a `ConnectionError` if the answer does not come from a
  * Runnel node.
  */
 export function errorOfAnswer(url: string, status: number, json: unknown): ApiError {
-  const body = errorBody.safeParse(json);
-  if (!body.success) {
+  if (!isErrorBody(json)) {
     return new ConnectionError(
       'bad_answer',
       url,
       `the response from ${url} is not from a Runnel node: HTTP status ${status}`,
     );
   }
-  const { code, message, details, hint } = body.data;
+  const { code, message, details, hint } = json;
   return new ApiError(kindOfStatus(status), code, message, { details, hint });
 }
 

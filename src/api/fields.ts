@@ -12,9 +12,10 @@ import { MAX_MSAT, MAX_SATOSHIS, type DisplayTxid, type Msat, type NodeId, type 
 import { feerateProblem } from '../common/feerates.ts';
 import { addressIn } from '../common/input/bitcoin-address.ts';
 import { pastedId, pastedWord } from '../common/input/clean.ts';
-import { codeIn, firstWayOf, kindOf, requestIn, wrongKind, type CodeKind } from '../common/input/payment-code.ts';
+import { wrongKind, type CodeKind } from '../common/input/payment-code.ts';
 import { isPeerAddress } from '../common/input/peer-address.ts';
 import { shortChannelIdIn } from '../common/input/short-channel-id.ts';
+import { ruleFor } from './text-rules.ts';
 
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 
@@ -212,12 +213,16 @@ export const peerAddress = z
   });
 
 /** A code of one of these kinds, as people paste it. The node gets it cleaned, and `kindOf` tells which it is. */
-export const code = (kinds: readonly CodeKind[], maxLength = MAX_TEXT_LENGTH, clean = codeIn) =>
+export const code = (
+  kinds: readonly CodeKind[],
+  maxLength = MAX_TEXT_LENGTH,
+  clean: 'codeIn' | 'requestIn' = 'codeIn',
+) =>
   z
     .string()
-    .overwrite((text) => clean(text, kinds))
+    .overwrite(ruleFor(clean, kinds))
     .max(maxLength, { error: `expected a code of at most ${maxLength} characters` })
-    .refine((text) => kinds.some((kind) => kind === kindOf(clean === codeIn ? text : firstWayOf(text))), {
+    .refine(ruleFor(clean === 'codeIn' ? 'isCode' : 'isRequest', kinds), {
       error: ({ input }) => wrongKind(String(input), kinds),
     });
 
@@ -225,7 +230,7 @@ export const code = (kinds: readonly CodeKind[], maxLength = MAX_TEXT_LENGTH, cl
 export const paymentRequest = code(
   ['bolt11', 'bolt12Invoice', 'offer', 'address', 'lnurl'],
   MAX_TEXT_LENGTH,
-  requestIn,
+  'requestIn',
 );
 
 /** BOLT 11 sets no limit on the length of an invoice. This one is far above what wallets make. */
@@ -235,9 +240,9 @@ export const bolt11 = code(['bolt11'], 7_089).meta({ description: 'BOLT 11 invoi
 export const codeRef = (kind: 'offer' | 'request') =>
   z
     .string()
-    .overwrite((text) => (/ln[or]1/i.test(text) ? codeIn(text, [kind]) : pastedId(text)))
+    .overwrite(ruleFor('codeOrIdIn', [kind]))
     .max(MAX_TEXT_LENGTH)
-    .refine((text) => /^[0-9a-f]{4,64}$/.test(text) || kindOf(text) === kind, {
+    .refine(ruleFor('isCodeOrId', [kind]), {
       error: `expected an id in hex, its first 4 or more digits, or the code (${kind === 'offer' ? 'lno1' : 'lnr1'}…)`,
     })
     .meta({ description: 'Id, its first 4 or more digits, or the code itself' });

@@ -1,7 +1,8 @@
 import type { MethodCall } from './answerer.ts';
 import { invalidRequest, type InputProblem } from './errors.ts';
 import type { MethodSpec } from './method.ts';
-import { fieldOf, jsonFromText } from './text-input.ts';
+import { jsonFromText } from './text-field.ts';
+import { fieldOf } from './text-input.ts';
 
 /** The parts of a request that hold input: the fields of its path, those of its query, and its parsed body. */
 export type HttpInput = Readonly<Record<'params' | 'query' | 'body', unknown>>;

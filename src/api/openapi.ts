@@ -1,6 +1,6 @@
 /** Derives the OpenAPI 3.1 description of the API from the contract. */
 import { z } from 'zod';
-import { errorBody } from './errors.ts';
+import { errorBody } from './error-body.ts';
 import { eventSchema, eventTypes } from './events.ts';
 import { pathFields, type MethodSpec } from './method.ts';
 import { CALLS_PATH, MAX_CALLS_UNDERWAY, MAX_FRAME_BYTES } from './request-limits.ts';

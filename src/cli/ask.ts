@@ -18,5 +18,3 @@ export function ask(
     });
   });
 }
-
-export const isYes = (answer = ''): boolean => /^y(es)?$/i.test(answer.trim());

@@ -20,7 +20,7 @@ export interface Call<In> extends VerbCall {
   readonly json: boolean;
   readonly verbose: boolean;
   readonly surroundings: Surroundings;
-  /** Prints an answer as that of this method, for people or as JSON. */
+  /** Prints an answer for people or as JSON. The method is the command's own, or one of the core. */
   print<Name extends VerbName>(name: Name, output: Output<Name>, aliases?: Aliases): void;
   printQr(output: unknown): Promise<void>;
   /** Writes to standard error, unless JSON is asked for. */
@@ -63,7 +63,7 @@ export interface MethodCommand<In = unknown, Out = unknown> {
   arrange?(
     given: Given,
     command: { readonly options: Given; readonly example: string; readonly warn: (warning: string) => void },
-  ): Given;
+  ): Given | Promise<Given>;
   readonly link?: LinkUse;
   /** An ambiguous amount or a faulty link gets a warning, and no question. */
   readonly neverAsks?: true;
@@ -80,6 +80,10 @@ export interface MethodCommand<In = unknown, Out = unknown> {
 }
 
 export type CommandOf<Name extends VerbName> = MethodCommand<Input<Name>, Output<Name>>;
+
+/** A command that is no method may be loaded on demand, and then stands under its words. */
+type OtherEntry = LocalVerb | (() => Promise<LocalVerb>) | 'program';
+export type Entry = MethodCommand | OtherEntry;
 
 /** `runnel help <word>` shows the commands of a topic. */
 export interface Topic {
@@ -100,5 +104,5 @@ export interface Commands<Entries> {
 
 /** Declares commands. `program` holds the place of a verb of `local/program-verbs.ts`. */
 export const commands = <Names extends string>(
-  declared: Commands<{ readonly [Name in Names]: Name extends VerbName ? CommandOf<Name> : LocalVerb | 'program' }>,
-): Commands<Readonly<Record<Names, MethodCommand | LocalVerb | 'program'>>> => declared as never;
+  declared: Commands<{ readonly [Name in Names]: Name extends VerbName ? CommandOf<Name> : OtherEntry }>,
+): Commands<Readonly<Record<Names, Entry>>> => declared as never;

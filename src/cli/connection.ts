@@ -2,6 +2,8 @@
 import { isIP } from 'node:net';
 import { Option, type Command } from 'commander';
 import { fromHostPort } from '../../protocols/gossip/node-address.ts';
+import { findApi } from '../adapters/files/access.ts';
+import { fingerprintOf } from '../adapters/tcp/fingerprint.ts';
 import { pastedId, pastedWord } from '../common/input/clean.ts';
 import type { ClientOptions } from '../sdk/client/client.ts';
 import { noApiError, UsageError } from './exit.ts';
@@ -48,10 +50,9 @@ export async function findNode({ dataDir, flags, environment }: Whereabouts): Pr
     }
     const url = urlOf(host);
     // Without TLS, as through an SSH tunnel, there is no key that variables for another connection could name.
-    const fingerprint = await fingerprintIn(flags, url.startsWith('https:') ? environment : {});
+    const fingerprint = fingerprintIn(flags, url.startsWith('https:') ? environment : {});
     return { url, token, ...(fingerprint !== undefined && { fingerprint }) };
   }
-  const { findApi } = await import('../sdk/client/client.ts');
   const api = findApi(dataDir);
   if (api === undefined) throw await noApiError(dataDir);
   return { ...api, ...(token !== undefined && { token }) };
@@ -77,10 +78,7 @@ function tokenOf({ tokenFile }: ConnectionFlags, environment: Whereabouts['envir
   throw new UsageError(`${path ?? 'RUNNEL_TOKEN'}: expected a token of 64 hex digits, got something else`, EXAMPLE);
 }
 
-async function fingerprintIn(
-  flags: ConnectionFlags,
-  environment: Whereabouts['environment'],
-): Promise<string | undefined> {
+function fingerprintIn(flags: ConnectionFlags, environment: Whereabouts['environment']): string | undefined {
   const text = flags.fingerprint ?? (environment.RUNNEL_FINGERPRINT || undefined);
   if (text !== undefined) {
     // Many programs print fingerprints in upper case, with colons.
@@ -90,7 +88,6 @@ async function fingerprintIn(
   }
   const path = flags.certificate ?? (environment.RUNNEL_CERTIFICATE || undefined);
   if (path === undefined) return undefined;
-  const { fingerprintOf } = await import('../sdk/client/client.ts');
   const certificate = readNamedFile(path);
   try {
     return fingerprintOf(certificate);

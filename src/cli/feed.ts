@@ -1,5 +1,4 @@
-import { z } from 'zod';
-import { feedEvent, type FeedEvent } from '../api/contract/feed.ts';
+import type { FeedEvent } from '../api/contract/feed.ts';
 import { json } from '../common/text.ts';
 import type { Client, Input } from '../sdk/client/client.ts';
 import { renderFeedEvent } from './render/feed.ts';
@@ -12,7 +11,7 @@ export async function followFeed(
   out: (text: string) => void,
 ): Promise<void> {
   const print = (event: FeedEvent): void =>
-    out(`${asJson ? json(z.encode(feedEvent, event)).replace(/\n */g, '') : renderFeedEvent(event)}\n`);
+    out(`${asJson ? json(event).replace(/\n */g, '') : renderFeedEvent(event)}\n`);
   const { events, next } = await client.feed(input);
   for (const event of events) print(event);
   for await (const event of client.follow({ after: next, types: input.types })) print(event);

@@ -7,13 +7,15 @@ import type { Surroundings } from './main.ts';
 
 /** Shows one line on a terminal, which the next text replaces. Without a terminal, nothing is shown. */
 export interface Progress {
+  readonly isShown: boolean;
   show(text: string): void;
   clear(): void;
 }
 
 export function createProgress(terminal: Surroundings['terminal']): Progress {
-  if (terminal === undefined) return { show: () => {}, clear: () => {} };
+  if (terminal === undefined) return { isShown: false, show: () => {}, clear: () => {} };
   return {
+    isShown: true,
     show: (text) => terminal.write(`\r\u001b[K${harmless(text).slice(0, terminal.columns - 1)}`),
     clear: () => terminal.write('\r\u001b[K'),
   };
@@ -39,7 +41,7 @@ export async function followPayment<Payment>(
   paymentHash: string | undefined,
   pay: () => Promise<Payment>,
 ): Promise<Payment> {
-  const events = paymentHash === undefined ? undefined : await client.events(['payment']);
+  const events = paymentHash === undefined || !progress.isShown ? undefined : await client.events(['payment']);
   progress.show('paying …');
   const watch = async (): Promise<void> => {
     for await (const event of events ?? []) {

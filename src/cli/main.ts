@@ -1,19 +1,15 @@
 /** Runs a command line for a running node. `runnel.ts` has the parts that concern the process. */
-import { Command, CommanderError } from 'commander';
-import { packageVersion } from '../adapters/process/version.ts';
+import { CommanderError } from 'commander';
 import { abridged } from '../common/input/error-size.ts';
 import { json } from '../common/text.ts';
 import { dataDirectory } from '../daemon/config/data-directory.ts';
 import { requireUtf8, withUnitsJoined } from './arguments.ts';
-import type { Lookup } from './completion/complete.ts';
-import { addConnectionOptions, findNode, type ConnectionFlags } from './connection.ts';
+import { findNode, type ConnectionFlags } from './connection.ts';
 import { exitStatus, reportFailure, type ExitStatus } from './exit.ts';
-import { commandIndex, withGuessRead } from './guesses.ts';
-import { addHelp } from './help-command.ts';
-import { createProgramVerbs, handOverOptions } from './local/program-verbs.ts';
+import { commandIndex, meantWords, withGuessRead } from './guesses.ts';
+import { addCommands, commandsFor, createProgram } from './program.ts';
 import { ReadingCheck } from './reading-check.ts';
-import { commandOf, createVerbs, inGroups } from './topics.ts';
-import type { VerbCall } from './verbs.ts';
+import { runVerb } from './run.ts';
 
 /** The environment and the outputs of a command line. */
 export interface Surroundings {
@@ -42,7 +38,17 @@ interface GlobalOptions extends ConnectionFlags {
  * program.
  */
 export async function runCommandLine(args: readonly string[], surroundings: Surroundings): Promise<ExitStatus> {
-  const program = new Command('runnel');
+  if (args[0] === '__complete') {
+    const { completionsOf } = await import('./completion/complete.ts');
+    surroundings.out(await completionsOf(args.slice(1), surroundings.environment));
+    return exitStatus.done;
+  }
+  const program = createProgram({
+    writeOut: (text) => surroundings.out(text),
+    // With --json the error is printed once, below.
+    writeErr: (text) => (wantsJson(args) ? undefined : surroundings.err(text)),
+    outputError: (text, write) => write(abridged(text)),
+  });
   const settings = () => {
     const { datadir, json = false, verbose = false, ...flags } = program.opts<GlobalOptions>();
     const { environment } = surroundings;
@@ -59,58 +65,15 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
   const check = new ReadingCheck(surroundings);
   const confirm = (warnings: readonly string[], isConfirmed = false): Promise<void> =>
     check.confirm(warnings, { json: wantsJson(args), isConfirmed });
-  const run = async (call: VerbCall): Promise<void> => {
-    await confirm(call.warnings, call.isConfirmed || commandOf(call.name).neverAsks);
-    // The client is loaded only when it is needed, so that help answers at once.
-    const { runVerb } = await import('./run.ts');
-    await runVerb(call, settings());
-  };
-  program
-
-    .usage('[options] <command> [arguments]')
-    .description('Starts Lightning nodes, and controls a running one, on this machine or on another.')
-    .version(packageVersion(), '-V, --version', 'Show the version')
-    .helpOption('-h, --help', 'Show this help')
-    .addHelpCommand(
-      new Command('help')
-        .argument('[command]')
-        .description('Show how to use a command, with an example')
-        .helpGroup('More:'),
-    )
-    .option('--datadir <path>', 'Data folder of the node (default: RUNNEL_DIR, or ~/.runnel)')
-    .option('--json', 'Print JSON, for scripts')
-    .option('--verbose', 'Print all details, not only the summary')
-    .configureHelp({
-      showGlobalOptions: true,
-      // Verbs without their arguments leave room for the summaries.
-      subcommandTerm: (verb) => verb.name(),
-    })
-    .configureOutput({
-      writeOut: (text) => surroundings.out(text),
-      // With --json the error is printed once, below.
-      writeErr: (text) => (wantsJson(args) ? undefined : surroundings.err(text)),
-      outputError: (text, write) => write(abridged(text)),
-    })
-    .showHelpAfterError('(add --help to see all arguments and options)')
-    .exitOverride();
-  addConnectionOptions(program);
-  const verbs = createVerbs(run, (verb, call) => verb.run({ ...call, ...settings(), confirm }));
-  const programVerbs = createProgramVerbs(surroundings, confirm);
-  for (const verb of inGroups([...verbs, ...programVerbs])) {
-    program.addCommand(verb.copyInheritedSettings(program));
-    for (const inner of verb.commands) inner.copyInheritedSettings(program);
-  }
-  handOverOptions(program, programVerbs);
-  addHelp(program, (text) => surroundings.out(text));
-
-  const [first, ...typed] = args;
-  if (first === '__complete') {
-    const { completions } = await import('./completion/complete.ts');
-    const { lookUp } = await import('./completion/values.ts');
-    const lookup: Lookup = (name, datadir) => lookUp(name, dataDirectory(datadir, surroundings.environment));
-    surroundings.out(await completions(program, typed, lookup));
-    return exitStatus.done;
-  }
+  await addCommands(program, commandsFor(meantWords(args.slice(commandIndex(program, args)))), {
+    surroundings,
+    confirm,
+    async run(call) {
+      await confirm(call.warnings, call.isConfirmed || call.command.neverAsks);
+      await runVerb(call, settings());
+    },
+    runLocal: (verb, call) => verb.run({ ...call, ...settings(), confirm }),
+  });
 
   try {
     requireUtf8(args);

@@ -1,26 +1,27 @@
 /** Runs a verb against a node and prints the answer. */
-import { z } from 'zod';
 import { ApiError } from '../api/errors.ts';
-import type { VerbSpec } from '../api/method.ts';
 import { formatSat } from '../common/amounts.ts';
 import { depositAddress } from '../common/deposit-address.ts';
 import { harmless, json } from '../common/text.ts';
-import { contract } from '../features/all/contract.ts';
-import { createClient, type Client, type ClientOptions } from '../sdk/client/client.ts';
+import type { Client, ClientOptions } from '../sdk/client/client.ts';
 import { lookUpAliases } from './aliases.ts';
-import { isYes } from './ask.ts';
 import { awaitDeposit } from './await-deposit.ts';
+import { commandClient } from './client.ts';
 import type { Call, MethodCommand } from './command.ts';
+import { coreCommands } from './commands/core.ts';
 import { estimateOf, type FeeQuestion } from './estimate.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
 import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress } from './follow.ts';
 import type { Surroundings } from './main.ts';
+import type { Aliases } from './render/names.ts';
 import { feeShare } from './render/wallet.ts';
+import { methods } from './schemas/methods.ts';
+import { responseJson } from './schemas/plain-schema.ts';
 import { warningOfSkippedRows, withoutSkipped } from './skipped-rows.ts';
 import { spendingOnce } from './spend-once.ts';
-import { commandOf, render } from './topics.ts';
 import type { VerbCall } from './verbs.ts';
+import { isYes } from './yes.ts';
 
 interface Settings {
   readonly json: boolean;
@@ -36,13 +37,13 @@ interface Settings {
  */
 export async function runVerb(asked: VerbCall, settings: Settings): Promise<void> {
   const { json: asJson, verbose, surroundings } = settings;
-  const command = commandOf(asked.name);
+  const { command } = asked;
   const call: Call<unknown> = {
     ...asked,
     json: asJson,
     verbose,
     surroundings,
-    client: spendingOnce(warningOfSkippedRows(createClient(await settings.findNode()), (text) => call.note(text))),
+    client: spendingOnce(warningOfSkippedRows(commandClient(await settings.findNode()), (text) => call.note(text))),
     progress: createProgress(asJson ? undefined : surroundings.terminal),
     note: (text) => (asJson ? undefined : surroundings.err(text)),
     warned(output) {
@@ -52,8 +53,8 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
     },
     print(name, output, aliases) {
       const text = asJson
-        ? json(z.encode(contract[name].output as z.ZodType, output))
-        : render(name, withoutSkipped(output), verbose, aliases);
+        ? json(responseJson(methods[name].output, output))
+        : render(name === asked.name ? command : coreCommandOf(name), withoutSkipped(output), verbose, aliases);
       const evidence = asked.options.why === true && !asJson ? command.evidence?.(output) : undefined;
       surroundings.out(`${text}${evidence ?? ''}\n`);
       call.warned(output);
@@ -62,6 +63,7 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
       const wish = asked.qr ?? (command.showsQr && !asJson && asked.out === undefined ? { isShown: true } : undefined);
       if (wish === undefined) return;
       const { qrText, showQr } = await import('./qr.ts');
+      const { contract } = await import('../features/all/contract.ts');
       showQr(qrText(contract[asked.name], output), wish, settings);
     },
   };
@@ -78,13 +80,24 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
   if (feeWarning !== undefined) surroundings.err(feeWarning);
 }
 
+/** Renders the answer of a command's method for people. */
+export const render = (
+  { text, brief = text }: MethodCommand,
+  output: unknown,
+  verbose: boolean,
+  aliases?: Aliases,
+): string => (verbose ? text : brief)(output, aliases);
+
+const coreCommandOf = (name: string): MethodCommand =>
+  coreCommands.flatMap(({ entries }) => (entries as Record<string, unknown>)[name] ?? [])[0] as MethodCommand;
+
 async function callAndPrint(command: MethodCommand, call: Call<unknown>): Promise<void> {
-  const spec: VerbSpec = contract[call.name];
+  const { cli, output: schema } = methods[call.name];
   const method = call.client[call.name] as (input: unknown) => Promise<unknown>;
-  const output = await (command.answer?.(call) ?? method(withFile(spec, call.input)));
-  const { writesFile } = spec.cli;
+  const output = await (command.answer?.(call) ?? method(withFile(cli?.readsFile, call.input)));
+  const writesFile = cli?.writesFile;
   if (call.out !== undefined && writesFile !== undefined) {
-    const { [writesFile]: text, ...rest } = z.encode(spec.output, output) as Record<string, unknown>;
+    const { [writesFile]: text, ...rest } = responseJson(schema, output) as Record<string, unknown>;
     writeNamedFile(call.out, String(text));
     if (call.json) call.surroundings.out(`${json({ ...rest, out: call.out })}\n`);
     call.note(`written to ${harmless(call.out)}\n`);
@@ -97,7 +110,7 @@ async function callAndPrint(command: MethodCommand, call: Call<unknown>): Promis
 }
 
 /** Replaces the name of a file in the input by the file's text. */
-function withFile({ cli: { readsFile } }: VerbSpec, input: unknown): unknown {
+function withFile(readsFile: string | undefined, input: unknown): unknown {
   if (readsFile === undefined) return input;
   const fields = input as Record<string, unknown>;
   return { ...fields, [readsFile]: readNamedFile(String(fields[readsFile])) };

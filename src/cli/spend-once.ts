@@ -1,20 +1,18 @@
 /** Makes sure that no verb reports a failure while its money may have left. A user would then spend it again. */
-import { randomUUID } from 'node:crypto';
 import { shellWord } from '../adapters/process/shell.ts';
 import { ApiError, ConnectionError } from '../api/errors.ts';
 import type { Spending } from '../api/method.ts';
 import { isInvoice } from '../common/input/payment-code.ts';
-import { contract, methodNames } from '../features/all/contract.ts';
 import type { Client, Input } from '../sdk/client/client.ts';
 import { wasNeverSent } from '../sdk/client/transport.ts';
+import { eachMethod, type CallMethod } from './client.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
+import { methods } from './schemas/methods.ts';
 
 const hintOf = ({ shownBy }: Spending): string =>
   shownBy === undefined
     ? 'repeat the command as it is: it will not pay twice'
     : `do not repeat the command before ${shownBy} shows that it was not done`;
-
-type Call = (input: unknown, signal?: AbortSignal) => Promise<unknown>;
 
 /**
  * Returns a client whose spending methods throw `NotDoneError` with the status "not known yet" if the answer is lost or
@@ -22,23 +20,25 @@ type Call = (input: unknown, signal?: AbortSignal) => Promise<unknown>;
  * which that error names.
  */
 export function spendingOnce(client: Client): Client {
-  const guarded = methodNames.flatMap((name): [string, Call][] => {
-    const { spends } = contract[name];
-    if (spends === undefined) return [];
-    const call = client[name] as Call;
-    const guard: Call = (input) => {
-      const { invoice, again } = input as Input<'pay'>;
-      if (name !== 'pay' || (isInvoice(invoice) && again !== true)) return unlessInDoubt(call, input, spends);
-      const { idempotencyKey = randomUUID() } = input as Input<'pay'>;
-      const hint = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}: it will not pay twice`;
-      return unlessInDoubt(call, { ...(input as Input<'pay'>), idempotencyKey }, spends, hint);
-    };
-    return [[name, guard]];
+  const guarded = eachMethod((name, input, signal) => {
+    const { spends } = methods[name];
+    const call = client[name] as CallMethod;
+    if (spends === undefined) return call(input, signal);
+    const { invoice, again } = input as Input<'pay'>;
+    if (name !== 'pay' || (isInvoice(invoice) && again !== true)) return unlessInDoubt(call, input, spends);
+    const { idempotencyKey = crypto.randomUUID() } = input as Input<'pay'>;
+    const hint = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}: it will not pay twice`;
+    return unlessInDoubt(call, { ...(input as Input<'pay'>), idempotencyKey }, spends, hint);
   });
-  return { ...client, ...Object.fromEntries(guarded) } as Client;
+  return { ...client, ...guarded };
 }
 
-async function unlessInDoubt(call: Call, input: unknown, spends: Spending, hint = hintOf(spends)): Promise<unknown> {
+async function unlessInDoubt(
+  call: CallMethod,
+  input: unknown,
+  spends: Spending,
+  hint = hintOf(spends),
+): Promise<unknown> {
   const { done, survivesStop } = spends;
   const inDoubt = (why: string): NotDoneError =>
     new NotDoneError(exitStatus.inFlight, 'payment_in_doubt', `it is not known whether ${done}: ${why}`, hint);

@@ -1,37 +1,27 @@
-/** Joins the commands of the core and of all features. Help and documentation show them in this order. */
-import { Command } from 'commander';
-import { joined } from '../common/joined.ts';
-import { contract, verbNames, type VerbName } from '../features/all/contract.ts';
-import * as features from '../features/commands.ts';
-import type { Commands, MethodCommand, Topic } from './command.ts';
-import { coreCommands } from './commands/core.ts';
-import { createLocalVerb, type LocalCall, type LocalVerb } from './local/local-verbs.ts';
-import type { Aliases } from './render/names.ts';
-import { createVerb, type Verb, type VerbCall } from './verbs.ts';
+/**
+ * Lists the commands of the core and of all features, in the order of the help and the documentation. The build computes
+ * these exports (`scripts/bundling/precomputed.ts`), so that a command line loads only the command that it names.
+ */
+import { joined, type All } from '../common/joined.ts';
+import { contract, type VerbName } from '../features/all/contract.ts';
+import type { featureCommands } from '../features/commands.ts';
+import type { Entry, Topic } from './command.ts';
+import type { coreCommands } from './commands/core.ts';
+import { listsOf, owners, type Owner } from './entries.ts';
 
-type Entry = MethodCommand | LocalVerb | 'program';
-
-const declared = [...coreCommands, ...Object.values(features)];
-const lists: readonly Commands<Readonly<Record<string, Entry>>>[] = declared;
-
+type Declared = (typeof coreCommands)[number] | Awaited<ReturnType<(typeof featureCommands)[Exclude<Owner, 'core'>]>>;
+type WithEachMethod<Entries extends Record<VerbName, Entry>> = keyof Entries & string;
 /** The compiler asks here for the command of each method. Its place is `commands.ts` in the method's feature. */
-const entries: Readonly<Record<VerbName, Entry>> = joined(
-  'command',
-  declared.map((each) => each.entries),
-);
+type EntryName = WithEachMethod<All<Declared['entries']>>;
 
-export const commandOf = (name: VerbName): MethodCommand => entries[name] as MethodCommand;
+const lists = (
+  await Promise.all(owners.map(async (owner) => (await listsOf(owner)).map((list) => ({ ...list, owner }))))
+).flat();
 
-/** Renders the answer of a method for people. The answer must come from that method. */
-export function render(name: VerbName, output: unknown, verbose = false, aliases?: Aliases): string {
-  const { text, brief = text } = commandOf(name);
-  return (verbose ? text : brief)(output, aliases);
+function wordsOf([name, entry]: [string, Entry]): string {
+  if (typeof entry !== 'object') return name;
+  return 'words' in entry ? entry.words : (contract[name as VerbName].cli.verb ?? name);
 }
-
-const isLocal = (entry: Entry): entry is LocalVerb => entry !== 'program' && 'words' in entry;
-
-const wordsOf = ([name, entry]: [string, Entry]): string =>
-  entry === 'program' ? name : isLocal(entry) ? entry.words : (contract[name as VerbName].cli.verb ?? name);
 
 const ordered: Topic[] = [];
 for (const { topic } of lists) {
@@ -45,40 +35,18 @@ export const topics = ordered.map((topic): readonly [title: string, verbs: reado
   return [topic.title, own.flatMap((each) => Object.entries(each.entries).map(wordsOf)), topic.word];
 });
 
-const groupSummaries = joined(
+export const groupSummaries: Readonly<Record<string, string>> = joined(
   'group of commands',
   lists.map(({ groups = {} }) => groups),
 );
 
-/** Makes all verbs but those that start a program. The functions get what the user asked for. */
-export const createVerbs = (
-  run: (call: VerbCall) => Promise<void>,
-  runLocal: (verb: LocalVerb, call: LocalCall) => Promise<void>,
-): Verb[] => [
-  ...verbNames.map((name) => createVerb(name, commandOf(name), run)),
-  ...Object.values(entries).flatMap((entry) => (isLocal(entry) ? createLocalVerb(entry, runLocal) : [])),
-];
+/** Says where the entry of each command is, by the command's words. */
+export const places: Readonly<Record<string, readonly [owner: Owner, name: EntryName]>> = joined(
+  'command',
+  lists.flatMap(({ owner, entries }) =>
+    Object.entries(entries).map((entry) => ({ [wordsOf(entry)]: [owner, entry[0] as EntryName] as const })),
+  ),
+);
 
-/** Puts each verb below its topic, and verbs of two words into their group. */
-export function inGroups(verbs: readonly Verb[]): Command[] {
-  const groups = new Map<string, Command>();
-  const commands = new Map(verbs.map(({ words, command }) => [words, command]));
-  const unlisted = [...commands.keys()].filter((words) => !topics.some(([, listed]) => listed.includes(words)));
-  if (unlisted.length > 0) throw new TypeError(`no topic of the help has ${unlisted.join(', ')}`);
-  return topics.flatMap(([topic, listed]) =>
-    listed.flatMap((words) => {
-      const command = commands.get(words);
-      if (command === undefined) throw new TypeError(`runnel has no command ${words}`);
-      const [group = words, word] = words.split(' ');
-      if (word === undefined || word.startsWith('--')) return [command.name(words).helpGroup(`${topic}:`)];
-      const known = groups.get(group);
-      if (known !== undefined) {
-        known.addCommand(command.name(word));
-        return [];
-      }
-      const made = new Command(group).addCommand(command.name(word)).helpGroup(`${topic}:`);
-      groups.set(group, made.summary(groupSummaries[group] ?? group).description(`${groupSummaries[group] ?? group}.`));
-      return [made];
-    }),
-  );
-}
+const unlisted = Object.keys(places).filter((words) => !topics.some(([, listed]) => listed.includes(words)));
+if (unlisted.length > 0) throw new TypeError(`no topic of the help has ${unlisted.join(', ')}`);

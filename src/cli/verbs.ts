@@ -1,27 +1,28 @@
 /** Derives the CLI's verbs from the API's contract: arguments, options, help, and the input that they make. */
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import { z } from 'zod';
 import { toSatFloor } from '../../protocols/units.ts';
-import { sat } from '../api/fields.ts';
-import type { VerbSpec } from '../api/method.ts';
-import { fieldOf, jsonFromText, type Field } from '../api/text-input.ts';
+import { jsonFromText, type Field } from '../api/text-field.ts';
 import { feerateProblem, parseFeerate } from '../common/feerates.ts';
 import { readAmountMsat, type OnAmbiguity } from '../common/input/amounts.ts';
 import { parseSeconds } from '../common/input/durations.ts';
 import { firstProblems } from '../common/input/error-size.ts';
 import { InputError } from '../common/input/errors.ts';
-import { readPpm } from '../common/input/field-values.ts';
 import { namesCurrency } from '../common/input/prices.ts';
-import { contract, type VerbName } from '../features/all/contract.ts';
+import { readPpm } from '../common/input/whole-numbers.ts';
+import type { VerbName } from '../features/all/contract.ts';
 import type { Given, MethodCommand } from './command.ts';
 import { UsageError } from './exit.ts';
 import { withLink } from './links.ts';
+import { methods, type PlainMethod } from './schemas/methods.ts';
+import { decoded } from './schemas/plain-schema.ts';
 import { parseTimeMs, TIME_FORMS } from './times.ts';
 
 /** A command and its name: one word, or its group's word and its own. */
 export interface Verb {
   readonly words: string;
   readonly command: Command;
+  /** The command takes over the process, and has its own options in place of the global ones. */
+  readonly isProgram?: true;
 }
 
 /** Says where the user wants a QR code: in the terminal, in a file, or in both. */
@@ -32,6 +33,7 @@ export interface QrWish {
 
 export interface VerbCall {
   readonly name: VerbName;
+  readonly command: MethodCommand;
   /** The input for the API's client, with amounts as bigint. */
   readonly input: unknown;
   /** The file that receives the answer. */
@@ -47,15 +49,15 @@ export interface VerbCall {
 
 /** Makes the verb of a method. `run` gets what the user asked for. */
 export function createVerb(name: VerbName, entry: MethodCommand, run: (call: VerbCall) => Promise<void>): Verb {
-  const spec: VerbSpec = contract[name];
+  const spec = methods[name] as Required<PlainMethod>;
   const description = [`${spec.summary}.`, spec.description].filter(Boolean).join('\n\n');
   const command = new Command(name).summary(spec.summary).description(description);
   command.addHelpText('after', `\nExample:\n  $ ${spec.cli.example}`);
   const names = new Map<string, string>();
-  const fields = Object.entries(spec.input.shape)
-    .map(([key, schema]) => ({ key, field: fieldOf(schema) }))
+  const fields = Object.entries(spec.fields)
+    .map(([key, field]) => ({ key, field }))
     .filter(({ field }) => field.type !== 'object');
-  const takesPrice = (key: string): boolean => key === 'amountMsat' && 'price' in spec.input.shape;
+  const takesPrice = (key: string): boolean => key === 'amountMsat' && 'price' in spec.fields;
   const warnings: string[] = [];
   const warn = (warning: string): void => void warnings.push(warning);
   const read = (key: string, field: Field) => (text: string, earlier?: unknown) => {
@@ -102,7 +104,7 @@ export function createVerb(name: VerbName, entry: MethodCommand, run: (call: Ver
   for (const [key, { help, value }] of Object.entries(own))
     command.option(`--${kebabCase(key)}${value === undefined ? '' : ` <${value}>`}`, help);
   if (spec.cli.writesFile !== undefined) command.option('--out <file>', 'Write to this file instead of printing');
-  if (spec.cli.qr !== undefined) {
+  if (spec.cli.hasQr) {
     command.option('--qr', 'Also show a QR code, for a phone to scan');
     command.addOption(qrFileOption());
   }
@@ -123,17 +125,12 @@ export function createVerb(name: VerbName, entry: MethodCommand, run: (call: Ver
       Object.assign(given, given.amountMsat, { amountMsat: undefined });
       names.set('price', '<amount>');
     }
-    const arranged = entry.arrange?.(given, { options, example: spec.cli.example, warn }) ?? given;
-    const result = z.safeDecode(spec.input, withLink(arranged, warn, entry.link));
-    if (!result.success) {
-      const problems = result.error.issues.map(
-        (issue) => `${names.get(String(issue.path[0])) ?? issue.path.join('.')}: ${issue.message}`,
-      );
-      throw new UsageError(firstProblems(problems).join('\n'), spec.cli.example);
-    }
+    const arranged = (await entry.arrange?.(given, { options, example: spec.cli.example, warn })) ?? given;
+    const json = withLink(arranged, warn, entry.link);
     await run({
       name,
-      input: result.data,
+      command: entry,
+      input: decoded(spec.input, json)?.data ?? (await decodedByZod(name, json, names)),
       options,
       warnings,
       isConfirmed: options.yes === true,
@@ -144,6 +141,17 @@ export function createVerb(name: VerbName, entry: MethodCommand, run: (call: Ver
   return { words: spec.cli.verb ?? name, command };
 }
 
+/** Throws `UsageError` for a wrong input. `names` has the argument or flag of each field. */
+async function decodedByZod(name: VerbName, json: Given, names: ReadonlyMap<string, string>): Promise<unknown> {
+  const { input, cli } = (await import('../features/all/contract.ts')).contract[name];
+  const result = input.safeParse(json);
+  if (result.success) return result.data;
+  const problems = result.error.issues.map(
+    (issue) => `${names.get(String(issue.path[0])) ?? issue.path.join('.')}: ${issue.message}`,
+  );
+  throw new UsageError(firstProblems(problems).join('\n'), cli.example);
+}
+
 export const qrFileOption = (): Option =>
   new Option('--qr-file <file>', 'Write the QR code to this .png or .svg file').argParser(pictureFile);
 
@@ -152,10 +160,16 @@ function pictureFile(path: string): string {
   throw new InvalidArgumentError('Expected the name of a file that ends in .png or .svg.');
 }
 
-export const satFromText = (text: string): unknown => fromText(fieldOf(sat), '', text);
+export const satFromText = (text: string): unknown =>
+  fromText({ type: 'text', unit: 'sat', timeEdge: undefined }, '', text);
 
 /** Reads a word of the command line as the JSON value that the field takes. Throws if an amount is malformed. */
-function fromText(field: Field, flags: string, text: string, onAmbiguity?: OnAmbiguity): unknown {
+function fromText(
+  field: Pick<Field, 'type' | 'unit' | 'timeEdge'>,
+  flags: string,
+  text: string,
+  onAmbiguity?: OnAmbiguity,
+): unknown {
   if (/<(time|seconds)>/.test(flags)) return parseSeconds(text) ?? text;
   if (flags.includes('<millionths>')) return readPpm(text) ?? jsonFromText(field, text);
   if (field.timeEdge !== undefined) {

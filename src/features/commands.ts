@@ -1,13 +1,15 @@
-/** Lists the features that have commands. Help loads these, so they import large modules only when a command runs. */
-export { audit } from './audit/commands.ts';
-export { buying } from './buying/commands.ts';
-export { cold } from './cold/commands.ts';
-export { failover } from './failover/commands.ts';
-export { lnd } from './lnd/commands.ts';
-export { lnurl } from './lnurl/commands.ts';
-export { mail } from './mail/commands.ts';
-export { nwc } from './nwc/commands.ts';
-export { selling } from './selling/commands.ts';
-export { signer } from './signer/commands.ts';
-export { tower } from './tower/commands.ts';
-export { webhooks } from './webhooks/commands.ts';
+/** Lists the features that have commands. A command line loads only the feature whose command it names. */
+export const featureCommands = {
+  audit: async () => (await import('./audit/commands.ts')).audit,
+  buying: async () => (await import('./buying/commands.ts')).buying,
+  cold: async () => (await import('./cold/commands.ts')).cold,
+  failover: async () => (await import('./failover/commands.ts')).failover,
+  lnd: async () => (await import('./lnd/commands.ts')).lnd,
+  lnurl: async () => (await import('./lnurl/commands.ts')).lnurl,
+  mail: async () => (await import('./mail/commands.ts')).mail,
+  nwc: async () => (await import('./nwc/commands.ts')).nwc,
+  selling: async () => (await import('./selling/commands.ts')).selling,
+  signer: async () => (await import('./signer/commands.ts')).signer,
+  tower: async () => (await import('./tower/commands.ts')).tower,
+  webhooks: async () => (await import('./webhooks/commands.ts')).webhooks,
+};

@@ -4,14 +4,14 @@ import { commandsDocument } from '../harness/docs/commands.ts';
 
 const path = new URL('../../docs/reference/commands.md', import.meta.url);
 
-it('docs/reference/commands.md says what the programs say', () => {
-  const document = commandsDocument();
+it('docs/reference/commands.md says what the programs say', async () => {
+  const document = await commandsDocument();
   if (process.env['RUNNEL_WRITE_DOCS'] !== undefined) writeFileSync(path, document);
   expect(readFileSync(path, 'utf8')).toBe(document);
 });
 
-it('docs/from-lnd.md names only commands and flags that exist', () => {
-  const sections = commandsDocument().split(/^#### /m);
+it('docs/from-lnd.md names only commands and flags that exist', async () => {
+  const sections = (await commandsDocument()).split(/^#### /m);
   const page = readFileSync(new URL('../../docs/from-lnd.md', import.meta.url), 'utf8');
   const examples = page.match(/(?<=`)runnel [^`]+/g) ?? [];
   expect(examples.length).toBeGreaterThan(40);

@@ -6,9 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { describeApi } from '../../src/api/openapi.ts';
-import { createProgramVerbs } from '../../src/cli/local/program-verbs.ts';
+import { ALL_COMMANDS, loadVerbs, NO_ACTIONS } from '../../src/cli/program.ts';
 import { createDaemonCommand } from '../../src/cli/runneld-flags.ts';
-import { createVerbs } from '../../src/cli/topics.ts';
 import { configKeys } from '../../src/daemon/config/keys.ts';
 import { contract } from '../../src/features/all/contract.ts';
 
@@ -84,13 +83,7 @@ async function exportEntry([name, { types }]: [string, { types: string }]): Prom
 }
 
 async function present(): Promise<Entry[]> {
-  const commands = [
-    ...createVerbs(
-      async () => {},
-      async () => {},
-    ),
-    ...createProgramVerbs({ environment: {}, out() {} }),
-  ];
+  const commands = await loadVerbs(ALL_COMMANDS, NO_ACTIONS);
   return [
     ...(await Promise.all(Object.entries<{ types: string }>(manifest.exports).map(exportEntry))),
     ...commands.flatMap(({ words, command }) => commandEntries(`runnel ${words}`, command)),

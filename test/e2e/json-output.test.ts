@@ -8,8 +8,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { VerbSpec } from '../../src/api/method.ts';
-import { createProgramVerbs } from '../../src/cli/local/program-verbs.ts';
-import { createVerbs } from '../../src/cli/topics.ts';
+import { ALL_COMMANDS, loadVerbs, NO_ACTIONS } from '../../src/cli/program.ts';
 import { encodeInvitation } from '../../src/common/input/invitation.ts';
 import { isMultiaddr } from '../../src/common/input/peer-address.ts';
 import { descriptorOf } from '../../src/devnet/testing/simulated/validating-signer.ts';
@@ -185,9 +184,8 @@ const withInner = (words: string, command: Command): string[] => [
   ...command.commands.flatMap((inner) => withInner(`${words} ${inner.name()}`, inner)),
 ];
 
-it('every command of runnel has a case with --json', () => {
-  const nothing = async (): Promise<void> => {};
-  const verbs = [...createVerbs(nothing, nothing), ...createProgramVerbs({ environment: {}, out() {} })];
+it('every command of runnel has a case with --json', async () => {
+  const verbs = await loadVerbs(ALL_COMMANDS, NO_ACTIONS);
   const methods = verbNames
     .filter((name) => name !== 'audit')
     .map((name) => (contract[name] as VerbSpec).cli.verb ?? name);

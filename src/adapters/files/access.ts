@@ -1,13 +1,12 @@
 /**
  * Manages the two files in the data folder with which a client on this machine finds the daemon and proves its access.
  */
-import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
 import { RunnelError } from '../../../protocols/errors.ts';
-import { parseJson } from '../../../protocols/json.ts';
-import { hash32, integer } from '../../api/fields.ts';
+import { parseJson } from '../../../protocols/parse-json.ts';
+import { pastedId } from '../../common/input/clean.ts';
+import { nodeCrypto } from '../process/on-demand.ts';
 import { writeFileDurably } from './files.ts';
 
 /** This file holds the token: 32 random bytes in hex. Only its owner can read it. */
@@ -20,7 +19,17 @@ export class ApiAccessError extends RunnelError {}
 
 const REPLACE_TOKEN = 'restart the node, which then makes a new one';
 
-const apiFile = z.object({ host: z.literal('127.0.0.1'), port: integer(1, 65_535), pid: z.int() });
+interface ApiFile {
+  readonly host: '127.0.0.1';
+  readonly port: number;
+  readonly pid: number;
+}
+
+/** Every command reads this file, and most need no zod. */
+function isApiFile(json: unknown): json is ApiFile {
+  const { host, port = 0, pid } = Object(json) as Partial<ApiFile>;
+  return host === '127.0.0.1' && Number.isInteger(port) && port >= 1 && port <= 65_535 && Number.isSafeInteger(pid);
+}
 
 /**
  * Loads the API's token. Makes a new one if there is none, or if the old one is damaged or others could read it;
@@ -36,7 +45,7 @@ export function loadOrCreateToken(dataDir: string, onReplaced: (problem: string)
     if (!(error instanceof ApiAccessError) || error.code === 'api_token_unreadable') throw error;
     onReplaced(error.message);
   }
-  const token = randomBytes(32).toString('hex');
+  const token = nodeCrypto().randomBytes(32).toString('hex');
   writeFileDurably(path, `${token}\n`);
   return token;
 }
@@ -56,7 +65,7 @@ function readToken(path: string): string | undefined {
       { cause: error },
     );
   }
-  if (!hash32.safeParse(text).success) {
+  if (!/^[0-9a-f]{64}$/.test(pastedId(text))) {
     throw new ApiAccessError(
       'api_token_damaged',
       `${path}: expected 64 hex digits, got something else; ${REPLACE_TOKEN}`,
@@ -77,12 +86,12 @@ function readToken(path: string): string | undefined {
 /** Compares two tokens in a time that does not reveal where they differ. The length of a token is no secret. */
 export function sameToken(expected: string, given: string): boolean {
   const [ours, theirs] = [Buffer.from(expected), Buffer.from(given)];
-  return ours.length === theirs.length && timingSafeEqual(ours, theirs);
+  return ours.length === theirs.length && nodeCrypto().timingSafeEqual(ours, theirs);
 }
 
 /** Writes the file with the API's address. `removeApiFile` removes it when the daemon stops. */
 export function writeApiFile(dataDir: string, port: number): void {
-  const content = { host: '127.0.0.1', port, pid: process.pid } satisfies z.input<typeof apiFile>;
+  const content = { host: '127.0.0.1', port, pid: process.pid } satisfies ApiFile;
   writeFileDurably(join(dataDir, API_FILE), `${JSON.stringify(content)}\n`);
 }
 
@@ -108,8 +117,8 @@ export function findApi(dataDir: string): { readonly url: string; readonly token
       { cause: error },
     );
   }
-  const result = apiFile.safeParse(parseJson(text));
-  if (!result.success) {
+  const api = parseJson(text);
+  if (!isApiFile(api)) {
     throw new ApiAccessError(
       'api_file_damaged',
       `${path}: expected host, port and pid in JSON, got something else; restart the node, which writes the file`,
@@ -117,5 +126,5 @@ export function findApi(dataDir: string): { readonly url: string; readonly token
     );
   }
   const token = readToken(join(dataDir, TOKEN_FILE));
-  return token === undefined ? undefined : { url: `http://${result.data.host}:${result.data.port}`, token };
+  return token === undefined ? undefined : { url: `http://${api.host}:${api.port}`, token };
 }

@@ -15,7 +15,6 @@ import type { Call, CommandOf, MethodCommand } from '../command.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followChannel, followSplice } from '../follow.ts';
 import { CLOSES } from '../links.ts';
-import { withChannels } from '../lists/channel-list.ts';
 import { briefChannel, renderChannel, renderClose } from '../render/channels.ts';
 import { fullNodeName } from '../render/names.ts';
 import { contributionFacts, renderBegunSplice } from '../render/splices.ts';
@@ -71,7 +70,7 @@ export const openmany: CommandOf<'openmany'> = {
     const dualFunding = channels[0]?.dualFunding;
     return dualFunding === undefined ? opened : `${opened}\n\n${list({ ...contributionFacts(dualFunding), warning })}`;
   },
-  arrange: withChannels,
+  arrange: async (given, command) => (await import('../lists/channel-list.ts')).withChannels(given, command),
   fee({ channels, feeratePerKw, utxos }) {
     const amountSat = channels.reduce((sum, channel) => sum + channel.amountSat, 0n);
     return { action: 'open', amountSat, numChannels: channels.length, feeratePerKw, utxos };

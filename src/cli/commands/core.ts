@@ -2,26 +2,11 @@
 import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { commands, type Given } from '../command.ts';
-import { completionVerb } from '../completion/completion.ts';
 import { csv } from '../csv/option.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { followFeed } from '../feed.ts';
 import { PAYS_ADDRESS } from '../links.ts';
 import { addToList } from '../list-option.ts';
-import { dashboardVerb } from '../local/dashboard.ts';
-import { doctorVerb } from '../local/doctor.ts';
-import { fetchVerb } from '../local/fetch.ts';
-import { initVerb } from '../local/init.ts';
-import { inviteVerb, joinVerb } from '../local/invitation-verbs.ts';
-import { passphraseVerb } from '../local/passphrase.ts';
-import { paywallImportVerb } from '../local/paywall-import.ts';
-import { playgroundVerb } from '../local/playground.ts';
-import { proxyVerb } from '../local/proxy.ts';
-import { qrVerb } from '../local/qr.ts';
-import { serviceVerb } from '../local/service.ts';
-import { simulateVerb } from '../local/simulate.ts';
-import { statechartVerb } from '../local/statechart.ts';
-import { streamCloseVerb, streamOpenVerb } from '../local/stream-verbs.ts';
 import { renderBackup, renderPeerBackups } from '../render/backup.ts';
 import { renderChannels, renderJournal, renderQuiescent } from '../render/channels.ts';
 import { renderCode } from '../render/codes.ts';
@@ -102,11 +87,11 @@ export const coreCommands = [
     topic: { word: 'start', title: 'To start' },
     groups: { demo: 'Try what Runnel is for, with play money' },
     entries: {
-      init: initVerb,
-      join: joinVerb,
+      init: async () => (await import('../local/init.ts')).initVerb,
+      join: async () => (await import('../local/invitation-verbs.ts')).joinVerb,
       daemon: 'program',
       cluster: 'program',
-      playground: playgroundVerb,
+      playground: async () => (await import('../local/playground.ts')).playgroundVerb,
       chain: 'program',
       'demo checkout': 'program',
       'demo shop': 'program',
@@ -118,13 +103,13 @@ export const coreCommands = [
     entries: {
       getinfo: { text: renderInfo, brief: briefInfo },
       overview: { text: renderOverview, brief: briefOverview },
-      doctor: doctorVerb,
+      doctor: async () => (await import('../local/doctor.ts')).doctorVerb,
       search: { text: renderMatches },
-      dashboard: dashboardVerb,
+      dashboard: async () => (await import('../local/dashboard.ts')).dashboardVerb,
       debuglevel: { text: ({ level }) => `log level ${level}` },
       stop: { text: renderStop },
-      passphrase: passphraseVerb,
-      service: serviceVerb,
+      passphrase: async () => (await import('../local/passphrase.ts')).passphraseVerb,
+      service: async () => (await import('../local/service.ts')).serviceVerb,
     },
   }),
   commands({
@@ -162,7 +147,7 @@ export const coreCommands = [
       connect: { text: renderConnected, arrange: splitAddress },
       disconnect: { text: () => 'disconnected' },
       peers: { text: renderPeers },
-      invite: inviteVerb,
+      invite: async () => (await import('../local/invitation-verbs.ts')).inviteVerb,
     },
   }),
   commands({
@@ -244,22 +229,26 @@ export const coreCommands = [
       stream: 'Open and close stream channels, through which a payment is one signature',
     },
     entries: {
-      fetch: fetchVerb,
-      proxy: proxyVerb,
-      paywallImport: paywallImportVerb,
+      fetch: async () => (await import('../local/fetch.ts')).fetchVerb,
+      proxy: async () => (await import('../local/proxy.ts')).proxyVerb,
+      'paywall import': async () => (await import('../local/paywall-import.ts')).paywallImportVerb,
       purchases: { text: renderPurchases, options: { csv } },
       sales: { text: renderSales, options: { csv } },
       streams: { text: renderStreams },
-      streamOpen: streamOpenVerb,
+      'stream open': async () => (await import('../local/stream-verbs.ts')).streamOpenVerb,
       paystream: { text: renderStreamPayment },
-      streamClose: streamCloseVerb,
+      'stream close': async () => (await import('../local/stream-verbs.ts')).streamCloseVerb,
       streampurse: { text: ({ purse }) => purse },
       streamproof: { text: ({ proof }) => proof },
     },
   }),
   commands({
     topic: { word: 'links', title: 'Links, QR codes and addresses' },
-    entries: { receive: { text: renderReceive, after: noteInbound }, qr: qrVerb, dnsrecord: { text: renderDnsRecord } },
+    entries: {
+      receive: { text: renderReceive, after: noteInbound },
+      qr: async () => (await import('../local/qr.ts')).qrVerb,
+      dnsrecord: { text: renderDnsRecord },
+    },
   }),
   commands({
     topic: { word: 'events', title: 'Event log' },
@@ -346,9 +335,18 @@ export const coreCommands = [
     topic: { word: 'audits', title: 'Journals and audits' },
     entries: { journal: { text: renderJournal }, moment: { text: renderMoment }, sequence: { text: renderSequence } },
   }),
-  commands({ topic: { word: 'testing', title: 'Testing' }, entries: { simulate: simulateVerb } }),
-  commands({ topic: { word: 'charts', title: 'Statecharts' }, entries: { statechart: statechartVerb } }),
-  commands({ topic: { word: 'shell', title: 'The shell' }, entries: { completion: completionVerb } }),
+  commands({
+    topic: { word: 'testing', title: 'Testing' },
+    entries: { simulate: async () => (await import('../local/simulate.ts')).simulateVerb },
+  }),
+  commands({
+    topic: { word: 'charts', title: 'Statecharts' },
+    entries: { statechart: async () => (await import('../local/statechart.ts')).statechartVerb },
+  }),
+  commands({
+    topic: { word: 'shell', title: 'The shell' },
+    entries: { completion: async () => (await import('../completion/completion.ts')).completionVerb },
+  }),
 ] as const;
 
 /** Splits `<node id>@<address>`, the usual way to write a node. */

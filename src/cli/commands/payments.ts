@@ -36,7 +36,8 @@ export const pay: CommandOf<'pay'> = {
   async answer({ client, progress, input }) {
     const { invoice } = input;
     // The hash serves only the progress line. If a link's invoice is invalid, the node still tries the other ways.
-    const decoded = isInvoice(invoice) ? await client.decode({ invoice }).catch(() => undefined) : undefined;
+    const decoded =
+      progress.isShown && isInvoice(invoice) ? await client.decode({ invoice }).catch(() => undefined) : undefined;
     return followPayment(client, progress, decoded?.paymentHash, () => client.pay(input));
   },
   after(payment, call) {

@@ -1,9 +1,9 @@
 /** The commands for a node's towers that do more than print an answer. */
 import type { Output } from '../../sdk/client/client.ts';
-import { isYes } from '../ask.ts';
 import type { CommandOf } from '../command.ts';
 import { exitStatus, NotDoneError } from '../exit.ts';
 import { OWN_TOWER_MEANS, renderAdded } from '../render/towers.ts';
+import { isYes } from '../yes.ts';
 
 export const addtower: CommandOf<'addtower'> = {
   text: renderAdded,

@@ -6,7 +6,7 @@ import type { CommandOf } from '../command.ts';
 import { estimateOf, type FeeQuestion } from '../estimate.ts';
 import { UsageError } from '../exit.ts';
 import { PAYS_ADDRESS } from '../links.ts';
-import { looksLikeAddress, recipientsOfFile, recipientsOfWords } from '../lists/recipient-list.ts';
+import { looksLikeAddress } from '../lists/address-word.ts';
 import { renderWithdrawal } from '../render/wallet.ts';
 import { isAll } from '../splice-words.ts';
 
@@ -20,7 +20,8 @@ export const withdraw: CommandOf<'withdraw'> = {
   link: PAYS_ADDRESS,
   // After a link with an amount comes the next address.
   read: { amountSat: (text, usual) => (isAll(text) || looksLikeAddress(text) ? text : usual(text)) },
-  arrange({ address, amountSat, recipients: more, ...rest }, { options: { file }, example, warn }) {
+  async arrange({ address, amountSat, recipients: more, ...rest }, { options: { file }, example, warn }) {
+    const { recipientsOfFile, recipientsOfWords } = await import('../lists/recipient-list.ts');
     const words = [address, amountSat, ...(more as string[])].filter((word) => typeof word === 'string');
     if (typeof file === 'string') {
       if (words.length > 0) throw new UsageError('expected either addresses or --file, and not both', example);

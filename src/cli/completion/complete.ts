@@ -1,13 +1,13 @@
 /** Finds the words that may follow on a command line, for the scripts of `runnel completion`. */
-import type { Command, Option } from 'commander';
 import { rights } from '../../api/rights.ts';
 import { harmless } from '../../common/text.ts';
+import { dataDirectory } from '../../daemon/config/data-directory.ts';
+import type { Surroundings } from '../main.ts';
+import { outline as program, type OptionOutline, type Outline } from './outline.ts';
+import { lookUp } from './values.ts';
 
 /** A word, and what it means. */
 export type Suggestion = readonly [word: string, meaning: string];
-
-/** Looks up the values of an argument, such as a channel, at a node. */
-export type Lookup = (valueName: string, dataDir: string | undefined) => Promise<readonly Suggestion[]>;
 
 /** The names of arguments and values that are files or folders. */
 const FILE_NAMES: ReadonlySet<string> = new Set(['file', 'other-file', 'path', 'folder']);
@@ -20,11 +20,11 @@ const FILES = ':files\n';
 
 /** The words before the last one lead to this place on the command line. */
 interface Place {
-  readonly command: Command;
+  readonly command: Outline;
   /** The number of the command's arguments that are there. */
   readonly position: number;
   /** The option whose value comes next. */
-  readonly pending: Option | undefined;
+  readonly pending: OptionOutline | undefined;
   readonly dataDir: string | undefined;
 }
 
@@ -32,10 +32,13 @@ interface Place {
  * Returns a line for each word that fits in place of the last one: the word, a tab and its meaning. Or it returns
  * `:files`, if the name of a file fits.
  */
-export async function completions(program: Command, typed: readonly string[], lookup: Lookup): Promise<string> {
+export async function completionsOf(
+  typed: readonly string[],
+  environment: Surroundings['environment'],
+): Promise<string> {
   // Bash gives `--status=paid` as three words, and replaces only the last one.
   const words = (typed.at(-1) === '=' ? [...typed, ''] : typed).filter((word) => word !== '=');
-  const place = placeOf(program, words.slice(0, -1));
+  const place = placeOf(words.slice(0, -1));
   const { command, position, pending } = place;
   const current = words.at(-1) ?? '';
 
@@ -43,26 +46,28 @@ export async function completions(program: Command, typed: readonly string[], lo
     if (FILE_NAMES.has(name)) return FILES;
     const list = LISTS[name];
     if (list !== undefined) return lines(unlisted(list, begun), begun, prefix);
-    const found = choices?.map((choice): Suggestion => [choice, '']) ?? (await lookup(name, place.dataDir));
+    const found =
+      choices?.map((choice): Suggestion => [choice, '']) ??
+      (await lookUp(name, dataDirectory(place.dataDir, environment)));
     return lines(found, begun, prefix);
   };
 
-  if (pending !== undefined) return valuesOf(valueName(pending), pending.argChoices, current);
+  if (pending !== undefined) return valuesOf(valueName(pending), pending.choices, current);
   const [flag = '', value] = splitFlag(current);
-  const option = value === undefined ? undefined : findOption(program, command, flag);
-  if (option !== undefined) return valuesOf(valueName(option), option.argChoices, value ?? '', `${flag}=`);
+  const option = value === undefined ? undefined : findOption(command, flag);
+  if (option !== undefined) return valuesOf(valueName(option), option.choices, value ?? '', `${flag}=`);
   if (current.startsWith('-')) {
     const options = [...new Set([...command.options, ...program.options])].map(({ long, description }): Suggestion => [
       long ?? '',
       description,
     ]);
-    return lines([...options, ...flagVerbsOf(program, command), ['--help', 'Show help']], current);
+    return lines([...options, ...flagVerbsOf(command), ['--help', 'Show help']], current);
   }
   if (command.commands.length > 0) return position === 0 ? lines(verbsOf(command), current) : '';
-  const argument = command.registeredArguments.find(({ variadic }, place) => place === position || variadic);
+  const argument = command.args.find(({ variadic }, place) => place === position || variadic);
   if (argument === undefined) return '';
-  if (argument.name() === 'command') return lines(verbsOf(program), current);
-  return valuesOf(argument.name(), argument.argChoices, current);
+  if (argument.name === 'command') return lines(verbsOf(program), current);
+  return valuesOf(argument.name, argument.choices, current);
 }
 
 /** Completes a list with commas. Returns the list as it was typed so far, once with each word that it still lacks. */
@@ -71,7 +76,7 @@ function unlisted(all: readonly string[], typed: string): Suggestion[] {
   return all.filter((word) => !present.includes(word)).map((word) => [[...present, word].join(','), '']);
 }
 
-function placeOf(program: Command, words: readonly string[]): Place {
+function placeOf(words: readonly string[]): Place {
   let place: Place = { command: program, position: 0, pending: undefined, dataDir: undefined };
   for (const word of words) {
     const { command, position, pending } = place;
@@ -79,11 +84,11 @@ function placeOf(program: Command, words: readonly string[]): Place {
       place = { ...place, pending: undefined, ...(pending.long === '--datadir' && { dataDir: word }) };
     } else if (word.startsWith('-')) {
       const [flag = '', value] = splitFlag(word);
-      const option = findOption(program, command, flag);
+      const option = findOption(command, flag);
       if (value === undefined) place = { ...place, pending: option?.required === true ? option : undefined };
       else if (option?.long === '--datadir') place = { ...place, dataDir: value };
     } else {
-      const inner = subcommands(command).find((candidate) => candidate.name() === word);
+      const inner = command.commands.find((candidate) => candidate.name === word);
       place = inner === undefined ? { ...place, position: position + 1 } : { ...place, command: inner };
     }
   }
@@ -92,24 +97,20 @@ function placeOf(program: Command, words: readonly string[]): Place {
 
 const splitFlag = (word: string): readonly string[] => word.split(/=(.*)/s, 2);
 
-const findOption = (program: Command, command: Command, flag: string): Option | undefined =>
+const findOption = (command: Outline, flag: string): OptionOutline | undefined =>
   [...command.options, ...program.options].find(({ short, long }) => flag === short || flag === long);
 
 /** Returns the name of the value in `--channel <channel>`. */
-const valueName = ({ flags }: Option): string => /<(.+)>/.exec(flags)?.[1] ?? '';
+const valueName = ({ flags }: OptionOutline): string => /<(.+)>/.exec(flags)?.[1] ?? '';
 
-const subcommands = (command: Command): readonly Command[] => command.createHelp().visibleCommands(command);
-
-const verbsOf = (command: Command): Suggestion[] =>
-  subcommands(command)
-    .map((inner): Suggestion => [inner.name(), inner.summary() || inner.description()])
-    .filter(([name]) => !name.includes(' '));
+const verbsOf = (command: Outline): Suggestion[] =>
+  command.commands.map((inner): Suggestion => [inner.name, inner.summary]).filter(([name]) => !name.includes(' '));
 
 /** Returns the flags that make another verb of this one, such as `--many` after `open`. */
-const flagVerbsOf = (program: Command, command: Command): Suggestion[] =>
-  subcommands(program).flatMap((verb) => {
-    const [name, flag] = verb.name().split(' ');
-    return flag !== undefined && name === command.name() ? [[flag, verb.summary()] as const] : [];
+const flagVerbsOf = (command: Outline): Suggestion[] =>
+  program.commands.flatMap((verb) => {
+    const [name, flag] = verb.name.split(' ');
+    return flag !== undefined && name === command.name ? [[flag, verb.summary] as const] : [];
   });
 
 /** Writes the words that begin so. Their meanings may be texts of other nodes. */

@@ -1,6 +1,8 @@
 /** Looks up channels, peers, payments and transactions at the running node, to complete command lines with them. */
+import { findApi } from '../../adapters/files/access.ts';
 import { lifecycleText } from '../../common/state-text.ts';
-import { createClient, findApi, type Client } from '../../sdk/client/client.ts';
+import type { Client } from '../../sdk/client/client.ts';
+import { commandClient } from '../client.ts';
 import type { Suggestion } from './complete.ts';
 
 /** Somebody who pressed Tab waits for this long at most. */
@@ -80,7 +82,7 @@ export async function lookUp(valueName: string, dataDir: string): Promise<readon
   const api = find && findApi(dataDir);
   if (find === undefined || api === undefined) return [];
   try {
-    return await find(createClient(api), AbortSignal.timeout(PATIENCE_MS));
+    return await find(commandClient(api), AbortSignal.timeout(PATIENCE_MS));
   } catch {
     return [];
   }

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import type { z } from 'zod';
 import type { Dialer } from '../../adapters/tcp/dialer.ts';
-import { errorBody, errorKinds } from '../../api/errors.ts';
+import { errorBody } from '../../api/error-body.ts';
+import { errorKinds } from '../../api/errors.ts';
 import type { ClusterAccess } from '../../common/input/invitation.ts';
 import {
   MAX_BODY_BYTES,

@@ -7,6 +7,7 @@ import { InputError } from '../../common/input/errors.ts';
 import { termsOfLink } from '../../common/input/link-terms.ts';
 import { readNamedFile, readStandardInput } from '../files.ts';
 import { satFromText } from '../verbs.ts';
+import { ADDRESS, looksLikeAddress } from './address-word.ts';
 import type { ListKind } from './list-kind.ts';
 import { agreedSat, at, itemsOfText, wrong, type Item, type Warn } from './list.ts';
 
@@ -18,7 +19,7 @@ const RECIPIENTS: ListKind = {
   doesNothing: 'is not paid',
   payee: { expected: 'an address', noun: 'address', example: 'bc1q…,50000' },
   gives: 'A list has one column of amounts',
-  id: /bitcoin:\S|\b(?:(?:bc|tb|bcrt)1[0-9a-z]{8}|[123mn][1-9a-z]{25,34}\b)/i,
+  id: ADDRESS,
   headings: [
     /(?:bitcoin|btc|wallet|chain).?address/i,
     /^(?!e-?mail).*(?:addr|adress)/i,
@@ -38,8 +39,6 @@ interface Recipient {
   readonly address: string;
   readonly amountSat: string;
 }
-
-export const looksLikeAddress = (word: string): boolean => RECIPIENTS.id.test(word);
 
 /** The file `-` is standard input. Throws `NotDoneError` that names the wrong line. */
 export function recipientsOfFile(file: string, warn: Warn): Recipient[] {

@@ -34,7 +34,7 @@ export function createProgramVerbs(surroundings: Pick<Surroundings, 'environment
     { words: 'cluster', command: cluster },
     { words: 'chain', command: createChainCommand('runnel chain') },
     ...createDemoVerbs(),
-  ];
+  ].map((verb) => ({ ...verb, isProgram: true }));
 }
 
 /**

@@ -243,5 +243,5 @@ function progressOf({ terminal, err }: Surroundings): ReturnType<typeof createPr
     lastMs = performance.now();
     err(`${text}\n`);
   };
-  return { show, clear: () => {} };
+  return { isShown: true, show, clear: () => {} };
 }

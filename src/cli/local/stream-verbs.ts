@@ -9,6 +9,7 @@ import type { Client, Output } from '../../sdk/client/client.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import type { Surroundings } from '../main.ts';
 import { renderStreams } from '../render/streams.ts';
+import { spendingOnce } from '../spend-once.ts';
 import { feerateFromText } from '../verbs.ts';
 import { urlOf } from './fetch-request.ts';
 import { noAnswer } from './fetch.ts';
@@ -45,10 +46,7 @@ export const streamOpenVerb: LocalVerb = {
   async run({ args: [place = '', amount = ''], options, json: asJson, findNode, surroundings }) {
     const feeratePerKw = options['feerate'] as number | undefined;
     const capacitySat = toSatFloor(readAmountMsat(amount, { unit: 'sat', isWholeSat: true }));
-    const [{ createClient }, { spendingOnce }] = await Promise.all([
-      import('../../sdk/client/client.ts'),
-      import('../spend-once.ts'),
-    ]);
+    const { createClient } = await import('../../sdk/client/client.ts');
     if (isNodeName(place)) {
       const stream = await spendingOnce(createClient(await findNode())).openstream({
         nodeId: place,

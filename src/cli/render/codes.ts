@@ -1,5 +1,4 @@
 /** Renders what invoices, offers and payer proofs say. */
-import { bytesOf } from '../../../protocols/hex.ts';
 import { requiresFeature } from '../../../protocols/wire/features.ts';
 import type { Decoded, DecodedBolt12, DecodedInvoice, DecodedLnurl } from '../../api/contract/decode.ts';
 import { formatMsat } from '../../common/amounts.ts';
@@ -34,7 +33,7 @@ function renderBolt11(decoded: DecodedInvoice): string {
     'final CLTV delta': decoded.minFinalCltvExpiryDelta,
     'payment secret': decoded.paymentSecret,
     features: decoded.features,
-    AMP: requiresFeature(bytesOf(decoded.features), 'amp') ? 'required: pay it with --amp' : undefined,
+    AMP: requiresFeature(Buffer.from(decoded.features, 'hex'), 'amp') ? 'required: pay it with --amp' : undefined,
     'fallback addresses': decoded.fallbackAddresses.join(' '),
     ...Object.fromEntries(hints.map((hint, index) => [`route hint ${index + 1}`, hint])),
     'blinded paths': decoded.blindedPaths?.map(renderPath),

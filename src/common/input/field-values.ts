@@ -7,6 +7,7 @@ import { readAmountIn, thousandsProblem, type Ambiguity } from './amounts.ts';
 import { parseMilliseconds, parseWholeSeconds } from './durations.ts';
 import { InputError } from './errors.ts';
 import { readKbps, readShare } from './link-figures.ts';
+import { readParts, readPpm, readWhole } from './whole-numbers.ts';
 
 /** `fee_ppm`, `fee-ppm` and `feePpm` are one key. */
 export const camelCase = (key: string): string =>
@@ -21,23 +22,6 @@ const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
 
 /** Returns undefined for a word that is neither a yes nor a no. */
 export const readSwitch = (text: string): boolean | undefined => SWITCH_WORDS.get(text.trim().toLowerCase());
-
-const readWhole = (text: string): number | undefined => (/^[0-9]{1,15}$/.test(text) ? Number(text) : undefined);
-
-/** Reads a whole number whose digits may be grouped as Runnel prints them, with or without its unit. */
-const readParts = (text: string, unit: string): number | undefined =>
-  readWhole(
-    text
-      .trim()
-      .replace(new RegExp(`\\s?${unit}$`, 'i'), '')
-      .replaceAll(/(?<=[0-9])[\s_](?=[0-9]{3}\b)/g, ''),
-  );
-
-/** Reads `500`, `500 ppm` or `0.05%` as millionths. */
-export function readPpm(text: string): number | undefined {
-  const [, whole, decimals = ''] = /^([0-9]{1,3})(?:\.([0-9]{1,4}))?\s?%$/.exec(text.trim()) ?? [];
-  return whole === undefined ? readParts(text, 'ppm') : Number(whole + decimals.padEnd(4, '0'));
-}
 
 type NumberReader = readonly [read: (text: string) => number | undefined, expected: string];
 const SHARE: NumberReader = [readShare, 'a share such as 0.01 or 1%'];

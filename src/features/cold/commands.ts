@@ -10,7 +10,7 @@ import { InputError } from '../../common/input/errors.ts';
 import { looksLikePsbt, psbtText } from '../../common/input/psbt-text.ts';
 import { list, paragraph, table } from '../../common/text.ts';
 import type { Output } from '../all/contract.ts';
-import { MAX_PSBT_BYTES } from './contract.ts';
+import { MAX_PSBT_BYTES } from './limits.ts';
 
 // Reads the PSBT that a command names: a file, standard input, or the text itself.
 

@@ -17,11 +17,9 @@ import {
   txidRef,
 } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
+import { MAX_PSBT_BYTES } from './limits.ts';
 
 export { optionsOf, settings } from './settings.ts';
-
-/** A PSBT may hold the whole transaction of each of its UTXOs. */
-export const MAX_PSBT_BYTES = 8 * 1024 * 1024;
 
 const psbtText = z.string().min(1, 'expected a PSBT, got nothing');
 const FORMS = 'in base64 or hex; the command also accepts a text or binary file, or - for standard input';

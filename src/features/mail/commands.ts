@@ -1,10 +1,8 @@
 /** The commands for mail. */
-import { z } from 'zod';
 import { commands, type Call } from '../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../cli/exit.ts';
 import { cut, harmless, json, list, time } from '../../common/text.ts';
 import type { Input, Output } from '../../sdk/client/client.ts';
-import { contract } from '../all/contract.ts';
 
 // Renders mail for people.
 
@@ -64,13 +62,11 @@ async function followInbox({
   json: asJson,
   surroundings: { out },
 }: Call<Input<'inbox'>>): Promise<never> {
-  const schema = contract.inbox.output.shape.messages.element;
   const events = await client.events(['message']);
   try {
     for (let query = input; ;) {
       const { messages } = await client.inbox(query);
-      for (const message of messages)
-        out(`${asJson ? json(z.encode(schema, message)).replace(/\n */g, '') : renderReceived(message)}\n`);
+      for (const message of messages) out(`${asJson ? json(message).replace(/\n */g, '') : renderReceived(message)}\n`);
       const after = messages.at(-1)?.number ?? query.after ?? 0;
       query = { ...input, after };
       // The inbox is asked again until it has nothing more. The events of what it gave meanwhile are passed over.

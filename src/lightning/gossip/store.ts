@@ -4,7 +4,7 @@ import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
 import { updateChecksum } from '../../../protocols/gossip/update-checksum.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { maxOf, toMsat, type DisplayTxid, type NodeId } from '../../../protocols/units.ts';
-import { missingRequired } from '../../../protocols/wire/features.ts';
+import { missingRequired } from '../../../protocols/wire/required-features.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { InvalidValue, type RowId } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import { safeDecode, safeEncode } from '../../api/compiled.ts';
 import { ApiError, ConnectionError } from '../../api/errors.ts';
+import { eventSchema, type NodeEvent } from '../../api/events.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { fieldProblems } from '../../common/input/field-problems.ts';
 import { contract, methodNames, type Input, type MethodName, type Output } from '../../features/all/contract.ts';
@@ -24,6 +25,9 @@ export type Carry = (
   input: Record<string, unknown>,
   signal: AbortSignal | undefined,
 ) => Promise<unknown>;
+
+export const readEvent = (json: unknown): NodeEvent | undefined =>
+  eventSchema.safeDecode(json as z.input<typeof eventSchema>).data;
 
 const problemsIn = (error: z.ZodError): string[] => fieldProblems(error).map(({ text }) => text);
 

@@ -1,7 +1,8 @@
 /** The typed client of a Runnel node's API: `import { createClient } from 'runnel/client'`. */
 import type { EventType } from '../../api/events.ts';
+import { contract } from '../../features/all/contract.ts';
 import { openCalls } from './calls-client.ts';
-import { typedMethods, type Methods } from './client-methods.ts';
+import { readEvent, typedMethods, type Methods } from './client-methods.ts';
 import { subscribe } from './event-subscription.ts';
 import { checkFailover, type FailoverOptions } from './failover-options.ts';
 import { withFollow, type Follow } from './follow-feed.ts';
@@ -43,11 +44,13 @@ export interface Client extends Methods, Hooks {
 /** Makes a client. It connects only when a method is called. With `urls`, it calls whichever daemon leads. */
 export function createClient(options: ClientOptions | FailoverOptions): Client {
   if ('urls' in options) return clientOfLeader(options);
-  const methods = typedMethods(options.url, (name, input, signal) => callOver(options, name, input, signal));
+  const methods = typedMethods(options.url, (name, input, signal) =>
+    callOver(options, contract[name].http, input, signal),
+  );
   return {
     ...withFollow(methods),
     ...hooksOf(methods),
-    events: (types) => subscribe(options, types),
+    events: (types) => subscribe(options, types, readEvent),
     calls: () => openCalls(options),
   };
 }
@@ -58,7 +61,11 @@ function clientOfLeader(options: FailoverOptions): Client {
   const url = addresses.map((address) => address.url).join(' or ');
   const methods = typedMethods(url, (name, given, signal) => {
     const input = withKey(name, given);
-    return leaders.run(kindOfCall(name), ({ address }, own) => callOver(address, name, input, own), signal);
+    return leaders.run(
+      kindOfCall(name),
+      ({ address }, own) => callOver(address, contract[name].http, input, own),
+      signal,
+    );
   });
   return {
     ...withFollow(methods),

@@ -1,14 +1,13 @@
-import { Agent, request, type ClientRequest, type RequestOptions } from 'node:http';
-import { Agent as TlsAgent } from 'node:https';
+import type { Agent, ClientRequest, RequestOptions } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
-import { TLSSocket } from 'node:tls';
+import { nodeHttp, nodeHttps } from '../../adapters/process/on-demand.ts';
 import { pinnedConnection } from './pinned-connection.ts';
 
 /** Servers of Node.js close an idle connection after 5 seconds. The client goes first, so that no request meets that. */
 const IDLE_MS = 4_000;
 const CONNECT_TIMEOUT_MS = 10_000;
 /** A payment is answered after 241 seconds at the latest. */
-const ANSWER_TIMEOUT_MS = 300_000;
+export const ANSWER_TIMEOUT_MS = 300_000;
 /** No node restarts in less time than this. */
 const FRESH_MS = 100;
 
@@ -22,7 +21,8 @@ export class ConnectionPool {
   private constructor(isTls: boolean, fingerprint: string | undefined) {
     const options = { keepAlive: true, timeout: IDLE_MS };
     // An agent for TLS refuses `http:`. So a token that is meant for one key never leaves in the clear.
-    this.#agent = isTls || fingerprint !== undefined ? new TlsAgent(options) : new Agent(options);
+    this.#agent =
+      isTls || fingerprint !== undefined ? new (nodeHttps().Agent)(options) : new (nodeHttp().Agent)(options);
     if (fingerprint !== undefined) Object.assign(this.#agent, { createConnection: pinnedConnection(fingerprint) });
   }
 
@@ -43,14 +43,12 @@ export class ConnectionPool {
   }
 
   request(url: URL, { method, headers, signal }: RequestOptions): ClientRequest {
-    const sent = request(url, { method, headers, signal, agent: this.#agent, timeout: ANSWER_TIMEOUT_MS });
+    const sent = nodeHttp().request(url, { method, headers, signal, agent: this.#agent, timeout: ANSWER_TIMEOUT_MS });
     sent.on('timeout', () => sent.destroy(new Error('no answer in time')));
     sent.on('socket', (socket) => {
       if (socket.connecting) {
         socket.setTimeout(CONNECT_TIMEOUT_MS);
-        socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () =>
-          socket.setTimeout(ANSWER_TIMEOUT_MS),
-        );
+        socket.once('encrypted' in socket ? 'secureConnect' : 'connect', () => socket.setTimeout(ANSWER_TIMEOUT_MS));
       }
     });
     return sent;

@@ -1,12 +1,14 @@
 import type { WebSocket } from 'ws';
-import type { z } from 'zod';
-import { parseJson } from '../../../protocols/json.ts';
+import { parseJson } from '../../../protocols/parse-json.ts';
 import { ConnectionError } from '../../api/errors.ts';
-import { eventSchema, type EventType } from '../../api/events.ts';
+import type { EventType, NodeEvent } from '../../api/events.ts';
 import { EventQueue, typesQuery } from './event-queue.ts';
 import { openSocket } from './open-socket.ts';
 import type { EventSubscription } from './streams.ts';
 import type { ClientOptions } from './transport.ts';
+
+/** Returns undefined for JSON that is no known event. */
+type ReadEvent = (json: unknown) => NodeEvent | undefined;
 
 /**
  * Opens the stream of events. Rejects with `ApiError` if the node refuses it, and with `ConnectionError` if no node
@@ -15,10 +17,11 @@ import type { ClientOptions } from './transport.ts';
 export async function subscribe(
   options: ClientOptions,
   types: readonly EventType[] | undefined,
+  readEvent: ReadEvent,
 ): Promise<EventSubscription> {
   let socket: WebSocket | undefined;
   const queue = new EventQueue(options.url, () => socket?.terminate());
-  socket = await listenToEvents(options, types, queue);
+  socket = await listenToEvents(options, types, readEvent, queue);
   return queue;
 }
 
@@ -26,6 +29,7 @@ export async function subscribe(
 export function listenToEvents(
   options: ClientOptions,
   types: readonly EventType[] | undefined,
+  readEvent: ReadEvent,
   sink: Pick<EventQueue, 'push' | 'end'>,
   signal?: AbortSignal,
 ): Promise<WebSocket> {
@@ -33,8 +37,8 @@ export function listenToEvents(
     socket
       .on('message', (data) => {
         // A newer node may send events of a type that this client does not know. They are ignored.
-        const event = eventSchema.safeDecode(parseJson(String(data)) as z.input<typeof eventSchema>);
-        if (event.success) sink.push(event.data);
+        const event = readEvent(parseJson(String(data)));
+        if (event !== undefined) sink.push(event);
       })
       .on('close', (code, reason) => {
         const message = `the stream of events ended: ${reason.toString() || `code ${code}`}`;

@@ -4,6 +4,7 @@ import { ConnectionError } from '../../api/errors.ts';
 import type { EventType } from '../../api/events.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import { callsOf, openCallSocket, type OpenCalls } from './calls-client.ts';
+import { readEvent } from './client-methods.ts';
 import { EventQueue } from './event-queue.ts';
 import { listenToEvents } from './event-subscription.ts';
 import { unlessAborted, type LeaderCalls } from './leader-calls.ts';
@@ -27,7 +28,13 @@ export async function subscribeAtLeader(
     const stream = new AbortController();
     const end = (): void => stream.abort();
     const lost = new Promise<void>((resolve) => stream.signal.addEventListener('abort', () => resolve()));
-    const socket = await listenToEvents(leader.address, types, { push: (event) => queue.push(event), end }, signal);
+    const socket = await listenToEvents(
+      leader.address,
+      types,
+      readEvent,
+      { push: (event) => queue.push(event), end },
+      signal,
+    );
     const release = leaders.watch.guard(leader, stream);
     closing.signal.addEventListener('abort', end);
     if (closing.signal.aborted) end();

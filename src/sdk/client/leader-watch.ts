@@ -2,6 +2,7 @@
 import { parseJson } from '../../../protocols/json.ts';
 import { ConnectionError } from '../../api/errors.ts';
 import { READY_PATH } from '../../api/request-limits.ts';
+import { contract } from '../../features/all/contract.ts';
 import { callOver, send, type ClientOptions } from './transport.ts';
 
 /** A leader that has been silent for this long is asked before it gets a call, and while it has some. */
@@ -150,8 +151,8 @@ const byToken: Identify = ({ token }) => Promise.resolve(token);
 
 /** Each machine has its own full-access token, and all of those are one caller to the node. */
 const byAsking: Identify = async (address, signal) => {
-  const { all } = (await callOver(address, 'showtoken', {}, signal)) as { readonly all: boolean };
+  const { all } = (await callOver(address, contract.showtoken.http, {}, signal)) as { readonly all: boolean };
   if (!all) return address.token;
-  const { nodeId } = (await callOver(address, 'getinfo', {}, signal)) as { readonly nodeId: string };
+  const { nodeId } = (await callOver(address, contract.getinfo.http, {}, signal)) as { readonly nodeId: string };
   return `the owner of ${nodeId}`;
 };

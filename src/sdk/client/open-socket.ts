@@ -1,5 +1,5 @@
 import type { WebSocket } from 'ws';
-import { parseJson } from '../../../protocols/json.ts';
+import { parseJson } from '../../../protocols/parse-json.ts';
 import { errorOfAnswer } from '../../api/errors.ts';
 import { pinnedConnection } from './pinned-connection.ts';
 import { headersOf } from './request.ts';

@@ -1,6 +1,7 @@
 import type { ClientRequestArgs } from 'node:http';
 import { isIP } from 'node:net';
-import { connect, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
+import { nodeTls } from '../../adapters/process/on-demand.ts';
 import { fingerprintOf } from '../../adapters/tcp/fingerprint.ts';
 
 /** Whoever accepts the connection must answer within this time. */
@@ -23,7 +24,7 @@ export const pinnedConnection =
   (fingerprint: string, timeoutMs = HANDSHAKE_TIMEOUT_MS): Connect =>
   ({ host: named, port }, done) => {
     const host = named ?? 'localhost';
-    const socket = connect({
+    const socket = nodeTls().connect({
       host,
       port: Number(port),
       timeout: timeoutMs,

@@ -1,15 +1,15 @@
 /** Sends the client's requests to a node: on this machine, or on another one over TLS. */
 import type { ClientRequest as HttpRequest } from 'node:http';
-import { parseJson } from '../../../protocols/json.ts';
+import { parseJson } from '../../../protocols/parse-json.ts';
 import { ConnectionError, errorOfAnswer } from '../../api/errors.ts';
-import { contract, type MethodName } from '../../features/all/contract.ts';
+import type { MethodSpec } from '../../api/method.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { WrongKeyError } from './pinned-connection.ts';
 import { headersOf, requestOf, type Answer, type ClientRequest } from './request.ts';
 
 const CLOSED = new Set(['ECONNRESET', 'EPIPE']);
 /** No redirect is followed, since it would carry the token elsewhere. */
-const REDIRECTS = new Set([301, 302, 303, 307, 308]);
+export const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
 /** A client needs the address of a node, and a token. */
 export interface ClientOptions {
@@ -27,12 +27,12 @@ export interface ClientOptions {
 /** Calls a method at one address, with input and output as JSON. Rejects as `send` does, or with the node's error. */
 export async function callOver(
   options: ClientOptions,
-  name: MethodName,
+  { method, path }: MethodSpec['http'],
   input: object,
   signal: AbortSignal | undefined,
+  sendRequest: typeof send = send,
 ): Promise<unknown> {
-  const { method, path } = contract[name].http;
-  const { status, text } = await send(options, requestOf(`${method} ${path}`, input), signal);
+  const { status, text } = await sendRequest(options, requestOf(`${method} ${path}`, input), signal);
   const json = parseJson(text);
   if (status !== 200) throw errorOfAnswer(options.url, status, json);
   return json;

@@ -1,9 +1,9 @@
 import type { Command, Option } from 'commander';
 import type { VerbSpec } from '../../../src/api/method.ts';
 import { exitStatusHelp } from '../../../src/cli/exit.ts';
-import { createProgramVerbs } from '../../../src/cli/local/program-verbs.ts';
+import { ALL_COMMANDS, loadVerbs, NO_ACTIONS } from '../../../src/cli/program.ts';
 import { createDaemonCommand, daemonHelp } from '../../../src/cli/runneld-flags.ts';
-import { createVerbs, topics } from '../../../src/cli/topics.ts';
+import { topics } from '../../../src/cli/topics.ts';
 import { configKeys } from '../../../src/daemon/config/keys.ts';
 import { contract, verbNames } from '../../../src/features/all/contract.ts';
 import { code, escaped, table } from './markdown.ts';
@@ -14,16 +14,8 @@ import { code, escaped, table } from './markdown.ts';
  */
 
 /** Returns the whole page. Throws for a verb that no topic has, or that a topic has and the program does not. */
-export function commandsDocument(): string {
-  const verbs = new Map(
-    [
-      ...createVerbs(
-        async () => {},
-        async () => {},
-      ),
-      ...createProgramVerbs({ environment: {}, out() {} }),
-    ].map(({ words, command }) => [words, command]),
-  );
+export async function commandsDocument(): Promise<string> {
+  const verbs = new Map((await loadVerbs(ALL_COMMANDS, NO_ACTIONS)).map(({ words, command }) => [words, command]));
   const listed = topics.flatMap(([, words]) => words);
   const unlisted = [...verbs.keys()].filter((words) => !listed.includes(words));
   if (unlisted.length > 0) throw new Error(`no topic of the help has: ${unlisted.join(', ')}`);

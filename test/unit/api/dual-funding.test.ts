@@ -2,11 +2,11 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { sumOf } from '../../../protocols/units.ts';
-import { render } from '../../../src/cli/topics.ts';
 import { formatSat } from '../../../src/common/amounts.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { apiOfNode } from '../../harness/api/api-of.ts';
+import { render } from '../../harness/cli/render.ts';
 import { loseFrom, mine, quiet, usable } from '../../harness/endings/endings.ts';
 import { attemptsAt, dualPair, openDual } from '../../harness/opening/dual.ts';
 

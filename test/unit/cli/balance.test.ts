@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { renderBalance } from '../../../src/cli/render/wallet.ts';
-import { render } from '../../../src/cli/topics.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
+import { render } from '../../harness/cli/render.ts';
 
 it('`runnel balance` does not say that the wallet keeps coins for fees that it lacks', () => {
   const example = exampleOutput('balance');

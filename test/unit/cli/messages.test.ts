@@ -2,11 +2,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { render } from '../../../src/cli/topics.ts';
 import { psbtBytes } from '../../../src/common/input/psbt-text.ts';
 import { contract } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { dataDir, makeFolder, runnel, start, stop } from '../../harness/cli/in-process.ts';
+import { render } from '../../harness/cli/render.ts';
 
 beforeEach(makeFolder);
 afterEach(stop);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { render } from '../../../src/cli/topics.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
+import { render } from '../../harness/cli/render.ts';
 
 it('`runnel invoices` shows what was given back, once an invoice has a refund', () => {
   const paid = { ...exampleOutput('settleinvoice'), receivedMsat: 5_000_000n };

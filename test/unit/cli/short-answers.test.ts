@@ -5,12 +5,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ADDRESS, ALICE, BOB } from '../../../src/api/contract/examples.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { nodeName } from '../../../src/cli/render/names.ts';
-import { render } from '../../../src/cli/topics.ts';
 import { formatMsat, formatSat } from '../../../src/common/amounts.ts';
 import { paragraph, table } from '../../../src/common/text.ts';
 import type { VerbName } from '../../../src/features/all/contract.ts';
 import { exampleOutput } from '../../harness/api/fake-node.ts';
 import { dataDir, fake, makeFolder, run, runnel, start, stop } from '../../harness/cli/in-process.ts';
+import { render } from '../../harness/cli/render.ts';
 import { meshFor } from '../../harness/mesh/test-meshes.ts';
 
 beforeEach(makeFolder);

@@ -7,7 +7,6 @@ import type { Check } from '../../../src/api/contract/doctor.ts';
 import type { FailoverInfo } from '../../../src/api/contract/failover.ts';
 import { ApiError } from '../../../src/api/errors.ts';
 import { spendingOnce } from '../../../src/cli/spend-once.ts';
-import { render } from '../../../src/cli/topics.ts';
 import { examineStopped } from '../../../src/daemon/doctor/examine-stopped.ts';
 import { examine } from '../../../src/daemon/doctor/examine.ts';
 import { failoverMetrics } from '../../../src/daemon/failover-metrics.ts';
@@ -15,6 +14,7 @@ import { Metrics } from '../../../src/daemon/metrics.ts';
 import type { Client } from '../../../src/sdk/client/client.ts';
 import { LEADER, PAUSED, STANDBY } from '../../harness/api/fake-daemons.ts';
 import { exampleOutput, fakeNode } from '../../harness/api/fake-node.ts';
+import { render } from '../../harness/cli/render.ts';
 
 describe('getinfo', () => {
   const text = (failover: FailoverInfo): string => render('getinfo', { ...exampleOutput('getinfo'), failover });

@@ -1,5 +1,6 @@
 /** The verbs that add nodes and channels to a running cluster, take them away, and save them as a file. */
 import { Argument, Option } from 'commander';
+import { shellWord } from '../../../adapters/process/shell.ts';
 import { withField, type ClusterVerb } from './verb.ts';
 
 const channelOptions = (): Option[] => [
@@ -95,7 +96,6 @@ const topology: ClusterVerb = {
     const { topologyText } = await import('../../topology/text.ts');
     const { writeTopology } = await import('../../topology/file.ts');
     const { topologySchema } = await import('../../topology/topology.ts');
-    const { shellWord } = await import('../../../adapters/process/shell.ts');
     const json = await cluster.request('GET', '/cluster/topology');
     const found = topologySchema.parse(json);
     if (path === undefined) return { json, text: (await topologyText(found, 'yaml')).trimEnd() };

@@ -1,5 +1,6 @@
 /** `runnel audit verify` and `runnel audit compare` check exported channels without a node. */
 import { Argument } from 'commander';
+import { readTextFile } from '../../../adapters/files/read-file.ts';
 import { exitStatus, NotDoneError, UsageError } from '../../../cli/exit.ts';
 import { createProgress } from '../../../cli/follow.ts';
 import type { LocalVerb } from '../../../cli/local/local-verbs.ts';
@@ -101,10 +102,9 @@ export const auditCompareVerb: LocalVerb = {
 
 /** Checks the proof of a stream channel. Returns undefined if the file is none, also if it cannot be read. */
 async function streamProofIn(file: string): Promise<StreamProof | undefined> {
-  const [{ MAX_PROOF_BYTES, verifyStreamProof }, { AuditError }, { readTextFile }, { InputError }] = await Promise.all([
+  const [{ MAX_PROOF_BYTES, verifyStreamProof }, { AuditError }, { InputError }] = await Promise.all([
     import('../stream-proof.ts'),
     import('../errors.ts'),
-    import('../../../adapters/files/read-file.ts'),
     import('../../../common/input/errors.ts'),
   ]);
   try {

@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { harmless } from '../../../../protocols/harmless-text.ts';
 import { ApiError } from '../../../api/api-error.ts';
-import { isYes } from '../../../cli/ask.ts';
 import type { Call } from '../../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
 import { showing } from '../../../cli/follow.ts';
 import { showQr } from '../../../cli/qr.ts';
 import { blocksText, providerName } from '../../../cli/render/providers.ts';
+import { isYes } from '../../../cli/yes.ts';
 import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { Input, Output } from '../../all/contract.ts';
 

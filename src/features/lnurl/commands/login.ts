@@ -1,7 +1,7 @@
-import { isYes } from '../../../cli/ask.ts';
 import type { CommandOf } from '../../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
 import { showing } from '../../../cli/follow.ts';
+import { isYes } from '../../../cli/yes.ts';
 import { LOGIN_ACTIONS, loginRequestOf, readLnurl } from '../../../common/input/lnurl.ts';
 import { harmless } from '../../../common/text.ts';
 

@@ -1,7 +1,7 @@
 /** Sets a channel's fees and limits for forwarding. */
 import { useSignal } from '@preact/signals';
 import { readAmountMsat } from '../../../common/input/amounts.ts';
-import { readPpm } from '../../../common/input/field-values.ts';
+import { readPpm } from '../../../common/input/whole-numbers.ts';
 import { ApiFailure } from '../api/failure.ts';
 import type { NodeClient } from '../api/types.ts';
 import { Check, Field, Form } from '../ui/action.tsx';

@@ -4,10 +4,10 @@ import { walletApi } from '../../../../src/api/answers/wallet-api.ts';
 import { EventHub } from '../../../../src/api/events.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { RpcChain } from '../../../../src/bitcoin/chain/rpc-chain.ts';
-import { render } from '../../../../src/cli/topics.ts';
 import { embeddedRpc } from '../../../../src/devnet/regtest/in-process.ts';
 import { someParts } from '../../../harness/api/some-parts.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
+import { render } from '../../../harness/cli/render.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
 

@@ -8,7 +8,6 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodePayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../../protocols/onion/sphinx.ts';
-import { render } from '../../../../src/cli/topics.ts';
 import { onDamagedRow } from '../../../../src/common/storage/damaged-rows.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
@@ -16,6 +15,7 @@ import { nodeApi } from '../../../../src/features/all/node.ts';
 import { archiveBefore } from '../../../../src/features/history/archiver.ts';
 import { MAX_LARGE_REQUESTS } from '../../../../src/features/lnurl/zaps/store.ts';
 import { tagOf } from '../../../../src/features/nwc/envelope.ts';
+import { render } from '../../../harness/cli/render.ts';
 import { Street } from '../../../harness/liquidity/shop.ts';
 import { MemoryRelays, SENDER, TAKES, zapRequestFor } from '../../../harness/lnurl/zaps.ts';
 

@@ -1,9 +1,9 @@
 // @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { render } from '../../../../src/cli/topics.ts';
 import { formatSat } from '../../../../src/common/amounts.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
+import { render } from '../../../harness/cli/render.ts';
 
 const address = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 const start = () => startMesh({ seed: 'splices', channels: [['alice', 'bob', 1_000_000n]] });

@@ -1,12 +1,12 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
-import { render } from '../../../../src/cli/topics.ts';
 import { behaviourOf } from '../../../../src/daemon/behaviour.ts';
 import { configKeys } from '../../../../src/daemon/config/keys.ts';
 import { configSchema } from '../../../../src/daemon/config/schema.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { makeLight } from '../../../harness/chain/as-light.ts';
+import { render } from '../../../harness/cli/render.ts';
 import { channelOf, openBetween, quiet, usable } from '../../../harness/endings/endings.ts';
 import { mineAbove, mineOnly, statuses } from '../../../harness/mesh/adversity.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';

@@ -9,8 +9,8 @@ import { InvoiceError } from '../../../../protocols/invoice/errors.ts';
 import type { InvoiceFields } from '../../../../protocols/invoice/invoice.ts';
 import { MAX_INVOICE_LENGTH, TAG_LETTERS } from '../../../../protocols/invoice/layout.ts';
 import { CURRENCIES } from '../../../../protocols/invoice/prefix.ts';
+import { signedHash } from '../../../../protocols/invoice/signed-hash.ts';
 import { readInvoiceTerms } from '../../../../protocols/invoice/terms.ts';
-import { signedHash } from '../../../../protocols/invoice/words.ts';
 import { MAX_MSAT } from '../../../../protocols/units.ts';
 import { encodeFeatureBits } from '../../../../protocols/wire/features.ts';
 

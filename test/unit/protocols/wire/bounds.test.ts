@@ -14,11 +14,11 @@ import {
 import {
   combineFeatures,
   isNegotiated,
-  missingRequired,
   namedFeatures,
   encodeFeatureBits,
 } from '../../../../protocols/wire/features.ts';
 import { encodeMessage, readMessage } from '../../../../protocols/wire/messages.ts';
+import { missingRequired } from '../../../../protocols/wire/required-features.ts';
 import { printableText } from '../../../../protocols/wire/text.ts';
 import { rawTlvStream, record, tlvStream } from '../../../../protocols/wire/tlv.ts';
 import { commitmentNumber, msat, satoshis, signedSatoshis, u8 } from '../../../../protocols/wire/types.ts';

@@ -5,11 +5,11 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { sha256 } from '../../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { payApi } from '../../../../../src/api/answers/payments/pay-api.ts';
-import { render } from '../../../../../src/cli/topics.ts';
 import type { Mesh } from '../../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../../src/devnet/testing/simulated/node.ts';
 import { UNPAID_KEPT } from '../../../../../src/lightning/payments/addresses/success-actions.ts';
 import { someParts } from '../../../../harness/api/some-parts.ts';
+import { render } from '../../../../harness/cli/render.ts';
 import { meshOf } from '../../../../harness/messages/message-mesh.ts';
 import { apiOf, paid } from '../../../../harness/offers/offer-mesh.ts';
 

@@ -1,0 +1,1 @@
+export const isYes = (answer = ''): boolean => /^y(es)?$/i.test(answer.trim());
