@@ -9,6 +9,7 @@ import { programSources } from '../src/devnet/cluster/programs.ts';
 import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
 import { commandLineRewrite } from './bundling/command-line.ts';
+import { writeCommandScript } from './bundling/command-script.ts';
 import { keyChecks } from './bundling/key-checks.ts';
 import { lazyHttp } from './bundling/lazy-http.ts';
 import { leftOut } from './bundling/left-out.ts';
@@ -114,13 +115,26 @@ async function bundle(sources: Readonly<Record<string, string>>, plugins: readon
 
 for (const folder of [OUT, join(DIST, '.compile-cache')]) rmSync(folder, { recursive: true, force: true });
 // Shared with the others, the daemon's code would be split into four times as many files, which take time and memory.
-const { runneld, signer, ...otherPrograms } = programSources;
+const { runneld, runnel, signer, ...otherPrograms } = programSources;
 const tables = precomputed(OUT);
 const rewrite = await commandLineRewrite([tables, sharedErrors]);
 const inputs = [
   await bundle({ runneld }, [ownModules(), ...PLUGINS]),
-  await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS }, [tables, ownModules(rewrite), ...PLUGINS]),
+  await bundle({ runnel }, []),
+  await bundle({ ...otherPrograms, ...TEST_LIBRARIES, ...THREADS, commands: 'src/cli/this-process.js' }, [
+    tables,
+    ownModules(rewrite),
+    ...PLUGINS,
+  ]),
 ];
+Object.assign(
+  outputs,
+  await writeCommandScript(
+    OUT,
+    outputs,
+    SHARED.map((path) => `../${path}`),
+  ),
+);
 // Plugins replace or rewrite modules, and the process with the seed must run the source that an auditor reads.
 const ofSigner = await bundle({ signer }, []);
 inputs.push(ofSigner);

@@ -1,10 +1,10 @@
-/** Shapes the modules that every command loads: `src/cli/main.ts` and all that it imports statically. */
+/** Shapes the modules that every command loads: `src/cli/this-process.ts` and all that it imports statically. */
 import { dirname, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
-const MAIN = resolve('dist/src/cli/main.js');
+const MAIN = resolve('dist/src/cli/this-process.js');
 
-const staticOnly: Plugin = {
+export const staticOnly: Plugin = {
   name: 'static-only',
   setup(bundler) {
     bundler.onResolve({ filter: /./ }, ({ kind }) => (kind === 'dynamic-import' ? { external: true } : undefined));
@@ -29,6 +29,8 @@ export async function commandLineRewrite(plugins: readonly Plugin[]): Promise<(p
       ? modules.has(resolve(dirname(from), name))
       : paths.some((path) => path.includes(`node_modules/${name}/`));
   return (path, code) => {
+    // The other chunks get these exports from the script only once: see `command-script.ts`.
+    if (modules.has(path) && /^export (let|var) /m.test(code)) throw new Error(`${path} may export only constants`);
     if (modules.has(path)) return withoutBuiltinImports(code);
     // Node.js pays for each file, and esbuild makes a chunk for each set of entry points that share modules. If whoever
     // imports one of these modules imports them all, they have the same entry points, and so stay in one chunk.

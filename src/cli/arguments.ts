@@ -31,8 +31,8 @@ export function withUnitsJoined(args: readonly string[], verb = ''): readonly st
     const [before = '', number = '', next = '-'] = [joined.at(-2), joined.at(-1), args[index + 1]];
     // As a description, the word `sat` changes no amount, and these two commands need a description.
     const isDescription = /^sats?$/i.test(word) && /^(offer|payout)$/.test(before) && next.startsWith('-');
-    const isUnit = UNIT.test(word) ? !isDescription : TAKES_PRICE.test(verb) && isCurrencyWord(word);
-    if (!isUnit || !NUMBER.test(number)) joined.push(word);
+    const isUnit = (): boolean => (UNIT.test(word) ? !isDescription : TAKES_PRICE.test(verb) && isCurrencyWord(word));
+    if (!NUMBER.test(number) || !isUnit()) joined.push(word);
     else if (/^(--[a-z-]+=)?[0-9]{1,3}$/.test(before) && /^[0-9]{3}(\.|$)/.test(number)) {
       const message = `"${before} ${number} ${word}" could be one amount or two arguments`;
       throw new NotDoneError(exitStatus.usage, 'usage', message, 'put the amount in quotes, or omit its spaces');

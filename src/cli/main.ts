@@ -1,9 +1,10 @@
-/** Runs a command line for a running node. `runnel.ts` has the parts that concern the process. */
+/** Runs a command line for a running node. `this-process.ts` has the parts that concern the process. */
 import { CommanderError } from 'commander';
 import { abridged } from '../common/input/error-size.ts';
 import { json } from '../common/text.ts';
 import { dataDirectory } from '../daemon/config/data-directory.ts';
 import { requireUtf8, withUnitsJoined } from './arguments.ts';
+import { completionsOf } from './completion/complete.ts';
 import { findNode, type ConnectionFlags } from './connection.ts';
 import { exitStatus, reportFailure, type ExitStatus } from './exit.ts';
 import { commandIndex, meantWords, withGuessRead } from './guesses.ts';
@@ -39,7 +40,6 @@ interface GlobalOptions extends ConnectionFlags {
  */
 export async function runCommandLine(args: readonly string[], surroundings: Surroundings): Promise<ExitStatus> {
   if (args[0] === '__complete') {
-    const { completionsOf } = await import('./completion/complete.ts');
     surroundings.out(await completionsOf(args.slice(1), surroundings.environment));
     return exitStatus.done;
   }

@@ -31,6 +31,13 @@ export function createProgram(output: OutputConfiguration): Command {
     .description('Starts Lightning nodes, and controls a running one, on this machine or on another.')
     .version(packageVersion(), '-V, --version', 'Show the version')
     .helpOption('-h, --help', 'Show this help')
+    // Groups such as `token` inherit this command. `addHelp` replaces the program's own.
+    .addHelpCommand(
+      new Command('help')
+        .argument('[command]')
+        .description('Show how to use a command, with an example')
+        .helpGroup('More:'),
+    )
     .option('--datadir <path>', 'Data folder of the node (default: RUNNEL_DIR, or ~/.runnel)')
     .option('--json', 'Print JSON, for scripts')
     .option('--verbose', 'Print all details, not only the summary')

@@ -3,7 +3,7 @@ import { rights } from '../../api/rights.ts';
 import { harmless } from '../../common/text.ts';
 import { dataDirectory } from '../../daemon/config/data-directory.ts';
 import type { Surroundings } from '../main.ts';
-import { outline as program, type OptionOutline, type Outline } from './outline.ts';
+import { outlines, type OptionOutline, type Outline } from './outline.ts';
 import { lookUp } from './values.ts';
 
 /** A word, and what it means. */
@@ -57,16 +57,15 @@ export async function completionsOf(
   const option = value === undefined ? undefined : findOption(command, flag);
   if (option !== undefined) return valuesOf(valueName(option), option.choices, value ?? '', `${flag}=`);
   if (current.startsWith('-')) {
-    const options = [...new Set([...command.options, ...program.options])].map(({ long, description }): Suggestion => [
-      long ?? '',
-      description,
-    ]);
+    const options = [...new Set([...command.options, ...outlines.runnel.options])].map(
+      ({ long, description }): Suggestion => [long ?? '', description],
+    );
     return lines([...options, ...flagVerbsOf(command), ['--help', 'Show help']], current);
   }
   if (command.commands.length > 0) return position === 0 ? lines(verbsOf(command), current) : '';
   const argument = command.args.find(({ variadic }, place) => place === position || variadic);
   if (argument === undefined) return '';
-  if (argument.name === 'command') return lines(verbsOf(program), current);
+  if (argument.name === 'command') return lines(verbsOf(outlines.runnel), current);
   return valuesOf(argument.name, argument.choices, current);
 }
 
@@ -77,7 +76,7 @@ function unlisted(all: readonly string[], typed: string): Suggestion[] {
 }
 
 function placeOf(words: readonly string[]): Place {
-  let place: Place = { command: program, position: 0, pending: undefined, dataDir: undefined };
+  let place: Place = { command: outlines.runnel, position: 0, pending: undefined, dataDir: undefined };
   for (const word of words) {
     const { command, position, pending } = place;
     if (pending !== undefined) {
@@ -98,7 +97,7 @@ function placeOf(words: readonly string[]): Place {
 const splitFlag = (word: string): readonly string[] => word.split(/=(.*)/s, 2);
 
 const findOption = (command: Outline, flag: string): OptionOutline | undefined =>
-  [...command.options, ...program.options].find(({ short, long }) => flag === short || flag === long);
+  [...command.options, ...outlines.runnel.options].find(({ short, long }) => flag === short || flag === long);
 
 /** Returns the name of the value in `--channel <channel>`. */
 const valueName = ({ flags }: OptionOutline): string => /<(.+)>/.exec(flags)?.[1] ?? '';
@@ -108,7 +107,7 @@ const verbsOf = (command: Outline): Suggestion[] =>
 
 /** Returns the flags that make another verb of this one, such as `--many` after `open`. */
 const flagVerbsOf = (command: Outline): Suggestion[] =>
-  program.commands.flatMap((verb) => {
+  outlines.runnel.commands.flatMap((verb) => {
     const [name, flag] = verb.name.split(' ');
     return flag !== undefined && name === command.name ? [[flag, verb.summary] as const] : [];
   });

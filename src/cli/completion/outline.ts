@@ -45,4 +45,4 @@ const outlineOf = (command: Command): Outline => ({
 const program = createProgram({});
 await addCommands(program, ALL_COMMANDS, NO_ACTIONS);
 
-export const outline: Outline = outlineOf(program);
+export const outlines: { readonly runnel: Outline } = { runnel: outlineOf(program) };

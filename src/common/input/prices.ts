@@ -32,7 +32,6 @@ const SIGNS = new Map(
   }),
 );
 
-const PARTS = /^([\p{L}\p{Sc}]*) ?([0-9.,](?:[0-9.,'’_ ]*[0-9])?) ?([\p{L}\p{Sc}]*)$/u;
 const PLAIN = /^(?<whole>[0-9]*)(?:[.,](?<fraction>[0-9]+))?$/;
 /** One character stands between all groups, and another before the decimals. India has groups of two: `1,00,000`. */
 const GROUPED =
@@ -47,6 +46,7 @@ const cleaned = (text: string): string =>
 
 /** Tells a price from an amount of bitcoin, where one word may be either. It may still be a wrong price. */
 export function namesCurrency(text: string): boolean {
+  if (/^[0-9]*$/.test(text)) return false;
   const words = cleaned(text).match(/[\p{L}\p{Sc}]+/gu) ?? [];
   return /\p{Nd}/u.test(text) && words.some((word) => SIGNS.has(word) || /\p{Sc}|^(?!SAT|BTC)[A-Z]{3}$/u.test(word));
 }
@@ -59,7 +59,9 @@ export const readCurrency = (text: string): string => currencyOf([cleaned(text)]
  * Throws `InputError` for anything else, and for a text that people read as different prices.
  */
 export function readFiatPrice(text: string, { isFine = false } = {}): FiatPrice {
-  const [, before = '', number = '', after = ''] = PARTS.exec(cleaned(text)) ?? [];
+  // Every command loads this file, and a pattern with Unicode properties takes long to make.
+  const parts = /^([\p{L}\p{Sc}]*) ?([0-9.,](?:[0-9.,'’_ ]*[0-9])?) ?([\p{L}\p{Sc}]*)$/u;
+  const [, before = '', number = '', after = ''] = parts.exec(cleaned(text)) ?? [];
   if (before + after === '') throw refusal(FORMS);
   const currency = currencyOf([before, after].filter((word) => word !== ''));
   const decimals = isFine ? MAX_DECIMALS : (decimalsOf(currency) ?? 0);

@@ -12,16 +12,18 @@ interface Coverage {
 
 const readJson = <Content>(path: string): Content => JSON.parse(readFileSync(path, 'utf8')) as Content;
 
-/**
- * Reads the folder that `NODE_V8_COVERAGE` has named, where each process lists its scripts when it exits. Returns their
- * source files, with each chunk replaced by the files that were bundled into it, and the packages of those files.
- */
+/** Reads the folder that `NODE_V8_COVERAGE` has named, where each process lists its scripts when it exits. */
+export const scriptsIn = (coverageFolder: string): string[] =>
+  readdirSync(coverageFolder)
+    .flatMap((name) => readJson<Coverage>(join(coverageFolder, name)).result)
+    .flatMap(({ url }) => (url.startsWith('file:') ? relative(repo, fileURLToPath(url)) : []));
+
+/** Returns the source files of those scripts, with each chunk replaced by the files in it, and the packages of those files. */
 export function loadedIn(coverageFolder: string): { files: string[]; packages: string[] } {
   const { outputs } = readJson<Metafile>(join(repo, INPUTS_FOLDER, 'programs.json'));
-  const files = readdirSync(coverageFolder)
-    .flatMap((name) => readJson<Coverage>(join(coverageFolder, name)).result)
-    .flatMap(({ url }) => (url.startsWith('file:') ? relative(repo, fileURLToPath(url)) : []))
-    .flatMap((file) => (file.startsWith('dist/programs/') ? Object.keys(outputs[file]!.inputs) : file));
+  const files = scriptsIn(coverageFolder).flatMap((file) =>
+    file.startsWith('dist/programs/') ? Object.keys(outputs[file]!.inputs) : file,
+  );
   const packages = packagesOf(files).map(({ name, version }) => `${name}@${version}`);
   return { files, packages: [...new Set(packages)].toSorted() };
 }
