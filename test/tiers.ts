@@ -17,6 +17,7 @@ export interface TestFile {
 /** CI's tier has these files of `test/e2e` and `test/interop`. */
 export const WITH_PROCESSES_IN_CI: readonly string[] = [
   'test/e2e/audit-viewer.test.ts',
+  'test/e2e/command-modules.test.ts',
   'test/e2e/daemon-memory.test.ts',
   'test/e2e/dashboard.test.ts',
   'test/e2e/imports.test.ts',
