@@ -18,5 +18,8 @@ export class Turns {
 
 const LONG_METHODS: ReadonlySet<unknown> = new Set(['channels', 'graph', 'overview', 'pending', 'utxos']);
 
-/** Tells whether a method of Runnel's API builds its response in slices, and so must wait for its turn. */
+/**
+ * Tells whether a method of Runnel's API must wait for its turn, since its response grows with the node and is built in
+ * slices. Such a method must not wait for the chain or a peer, or it would delay the token's other long calls.
+ */
 export const isLongMethod = (name: unknown): boolean => LONG_METHODS.has(name);

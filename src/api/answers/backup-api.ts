@@ -20,6 +20,7 @@ export function backupApi(node: ApiNode): Pick<NodeApi, 'exportbackup' | 'verify
     },
     verifybackup: async ({ backup }) => {
       const { content, plan } = backups.verify(backup);
+      const refused = new Set(plan.refused);
       return {
         createdAt: Math.floor(content.createdAtMs / 1_000),
         nodeId: hexOf(content.nodeId),
@@ -37,7 +38,7 @@ export function backupApi(node: ApiNode): Pick<NodeApi, 'exportbackup' | 'verify
             capacitySat: channel.fundingSatoshis,
             opener: channel.isOpener ? 'local' : 'remote',
             openedAtHeight: channel.openedAtHeight,
-            known: plan.refused.includes(channel),
+            known: refused.has(channel),
           };
         }),
       };

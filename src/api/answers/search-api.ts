@@ -2,13 +2,15 @@ import { uniqueIdsOf } from '../../../machines/channel/announcement/short-ids.ts
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { mapped, sliced } from '../long-lists.ts';
 import { txidsOf } from '../search/channel-txids.ts';
 import { foundOf, isId, type Match } from '../search/matches.ts';
 import { comparable, readQuery, type Query } from '../search/query.ts';
 import { namesOf } from '../sequence/trace-journal.ts';
-import { aliasOf, shownEnded, shownLive, type ShownChannel } from './channels/shown-channel.ts';
+import { aliasOf, allChannels, type ShownChannel } from './channels/shown-channel.ts';
 import { ALL_TRANSACTIONS } from './closing/wallet-transactions.ts';
 import { traceChannels } from './payments/sequence-api.ts';
 import { labelOf as channelLabel } from './refs/find-channel.ts';
@@ -16,20 +18,21 @@ import { labelOf as hashLabel } from './refs/find-hash.ts';
 import { knownIds } from './refs/find-node.ts';
 
 const HASH_DIGITS = 64;
+const NODES_PER_STEP = 10;
 
 /** The API's search. */
 export function searchApi(node: ApiNode): Pick<NodeApi, 'search'> {
   return {
     search: async ({ query: text }) => {
       const query = readQuery(text);
-      const channels = [...[...node.channels.all()].map((live) => shownLive(node, live)), ...shownEnded(node)];
-      const nodes = nodesOf(node, query, channels);
+      const channels = await sliced(allChannels(node));
+      const nodes = await sliced(nodesOf(node, query, channels));
       const peers = new Set(nodes.map(({ id }) => id));
       const matches = [
         ...paymentsOf(node, query),
         ...nodes,
-        ...channels.flatMap((shown) => channelOf(node, query, shown, peers)),
-        ...transactionsOf(node, query, channels),
+        ...(await sliced(mapped(channels, (shown) => channelOf(node, query, shown, peers)))).flat(),
+        ...(await sliced(transactionsOf(node, query, channels))),
       ];
       return foundOf(
         matches.length > 0 ? matches : [...archivedOf(node, query), ...(await htlcsOf(node, query, channels))],
@@ -75,13 +78,17 @@ async function htlcsOf(node: ApiNode, query: Query, channels: readonly ShownChan
 }
 
 /** Finds nodes by their id or by a part of their alias. Those whose whole alias was given come first. */
-function nodesOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Match[] {
+function* nodesOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Steps<Match[]> {
   const ids = new Set([...knownIds(node), ...channels.map(({ snapshot }) => hexOf(snapshot.data.remoteNodeId))]);
   const isExact = ({ text }: Match): number => Number(comparable(text) === query.name);
-  return [...ids]
-    .map((id): Match => ({ kind: 'node', id, text: aliasOf(node, id) ?? '' }))
-    .filter(({ id, text }) => isId(query, id) || (query.name !== '' && comparable(text).includes(query.name)))
-    .sort((a, b) => isExact(b) - isExact(a));
+  const matchOf = (id: NodeId): Match | undefined => {
+    const text = aliasOf(node, id) ?? '';
+    const isMeant = isId(query, id) || (query.name !== '' && comparable(text).includes(query.name));
+    return isMeant ? { kind: 'node', id, text } : undefined;
+  };
+  const matches = yield* mapped(ids, matchOf, NODES_PER_STEP);
+  const { 0: others = [], 1: exact = [] } = Object.groupBy(matches, isExact);
+  return [...exact, ...others];
 }
 
 function channelOf(node: ApiNode, query: Query, shown: ShownChannel, peers: ReadonlySet<NodeId>): Match[] {
@@ -91,9 +98,9 @@ function channelOf(node: ApiNode, query: Query, shown: ShownChannel, peers: Read
   return isNamed || peers.has(peerId) ? [{ kind: 'channel', id: channelId, text: channelLabel(node, shown) }] : [];
 }
 
-function transactionsOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Match[] {
+function* transactionsOf(node: ApiNode, query: Query, channels: readonly ShownChannel[]): Steps<Match[]> {
   if (query.digits === undefined) return [];
-  const ofChannels = channels.flatMap((shown) =>
+  const lists = yield* mapped(channels, (shown) =>
     [...txidsOf(shown.snapshot.data)]
       .filter(([id]) => isId(query, id))
       .map(([id, role]): Match => {
@@ -101,6 +108,7 @@ function transactionsOf(node: ApiNode, query: Query, channels: readonly ShownCha
         return { kind: 'transaction', id, text: `${role} the channel ${channelLabel(node, shown)}`, channelId };
       }),
   );
+  const ofChannels = lists.flat();
   const ofWallet = [
     ...node.wallet.deposits.movements(),
     ...node.wallet.listTransactions(ALL_TRANSACTIONS, { txidPrefix: query.digits.first }),

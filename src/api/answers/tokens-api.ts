@@ -3,6 +3,7 @@ import { unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import type { Budget } from '../../lightning/payments/budgets/budget.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { mapped, sliced } from '../long-lists.ts';
 import type { NewToken } from '../tokens/token-store.ts';
 import type { Token } from '../tokens/token.ts';
 
@@ -16,7 +17,7 @@ export function tokensApi(node: ApiNode): Pick<NodeApi, 'createtoken' | 'tokens'
       const { token, secret } = tokens.create(newTokenOf(input, options.clock.now()));
       return { ...tokenView(node, token), token: secret };
     },
-    tokens: async () => ({ tokens: tokens.list().map((token) => tokenView(node, token)) }),
+    tokens: async () => ({ tokens: await sliced(mapped(tokens.list(), (token) => tokenView(node, token))) }),
     showtoken: async (_, caller) => ({ all: caller === undefined, ...(caller && { token: tokenView(node, caller) }) }),
     revoketoken: async ({ token }) => tokenView(node, tokens.revoke(token)),
   };

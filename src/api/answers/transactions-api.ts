@@ -3,9 +3,11 @@ import type { Sat } from '../../../protocols/units.ts';
 import { ChainRpcError, ChainUnavailableError, NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
 import type { Movement } from '../../bitcoin/wallet/history.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
+import { mapped, sliced } from '../long-lists.ts';
 import { transactionsOf, transactionsOfChannels, type ChannelTransactions } from './channels/channel-transactions.ts';
 import { punisherOf } from './closing/punisher.ts';
 import { sweepFees } from './closing/sweep-fees.ts';
@@ -37,7 +39,7 @@ export function transactionsApi(node: ApiNode): Pick<NodeApi, 'transactions' | '
         txids: channel === undefined ? undefined : [...transactionsOf(node, findChannel(node, channel)).roles.keys()],
       });
       const marks = { ...signerMark(node), ...depositMark(node) };
-      return { total, transactions: viewsOf(movements), ...marks, ...(next !== undefined && { next }) };
+      return { total, transactions: await sliced(viewsOf(movements)), ...marks, ...(next !== undefined && { next }) };
     },
     labeltx: async ({ txid: ref, label }) => {
       const txid = findWalletTransaction(node.wallet, ref);
@@ -55,22 +57,33 @@ export function transactionsApi(node: ApiNode): Pick<NodeApi, 'transactions' | '
 }
 
 /** Returns the function that shows the wallet's transactions, with what they did for channels. */
-export function transactionViews(node: ApiNode): (movements: readonly Movement[]) => WalletTransaction[] {
+export function transactionViews(node: ApiNode): (movements: readonly Movement[]) => Steps<WalletTransaction[]> {
   const channelsNow = transactionsOfChannels(node);
-  return (movements) => {
-    const channels = channelsNow();
+  return function* (movements) {
+    // The movements were read at this height.
+    const tip = node.wallet.tipHeight() ?? 0;
+    const channels = yield* channelsNow();
     const nets = new Map(movements.map(({ txid, receivedSat, spentSat }) => [txid, receivedSat - spentSat]));
+    const ofTxid = new Map([...nets.keys()].map((txid) => [txid, [] as ChannelTransactions[]]));
+    for (const channel of channels) for (const txid of channel.roles.keys()) ofTxid.get(txid)?.push(channel);
     const rows = channels.flatMap(({ outputs }) => outputs);
     const fees = sweepFees(rows, nets);
     const ofTowers = new Set(
       rows.flatMap((row) =>
-        row.spend && punisherOf(row, node.wallet.history) === 'tower' ? displayTxid(row.spend.txid) : [],
+        row.spend && nets.has(displayTxid(row.spend.txid)) && punisherOf(row, node.wallet.history) === 'tower'
+          ? displayTxid(row.spend.txid)
+          : [],
       ),
     );
     const streams = streamTransactions(node, [...nets.keys()]);
-    const tip = node.wallet.tipHeight() ?? 0;
-    return movements.map((movement) => ({
-      ...transactionView(movement, channels, streams.get(movement.txid), fees.get(movement.txid), tip),
+    return yield* mapped(movements, (movement) => ({
+      ...transactionView(
+        movement,
+        ofTxid.get(movement.txid) ?? [],
+        streams.get(movement.txid),
+        fees.get(movement.txid),
+        tip,
+      ),
       ...(ofTowers.has(movement.txid) && { byTower: true }),
     }));
   };
@@ -109,12 +122,11 @@ export async function readBlockTimes(
 
 function transactionView(
   { txid, blockHeight, blockTimeMs, receivedSat, spentSat, feeSat, label }: Movement,
-  all: readonly ChannelTransactions[],
+  channels: readonly ChannelTransactions[],
   ofStreams: StreamTransaction | undefined,
   sweepFeeSat: Sat | undefined,
   tipHeight: number,
 ): WalletTransaction {
-  const channels = all.filter(({ roles }) => roles.has(txid));
   const role = channels[0]?.roles.get(txid);
   const kind = role ?? ofStreams?.role ?? kindOf({ receivedSat, spentSat, feeSat });
   const paidSat = channels[0]?.feesSat.get(txid) ?? feeSat ?? sweepFeeSat;

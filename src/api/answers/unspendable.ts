@@ -1,7 +1,7 @@
 import { isPendingClose } from '../../../machines/channel/lifecycle.ts';
 /** Explains why funds cannot be spent on chain, and when that ends. `balance` and every error about funds use it. */
 import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
-import { minOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
+import { minOf, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import { economicalUtxos, feeFor, INPUT_WEIGHT, sumOf } from '../../bitcoin/wallet/coin-selection.ts';
 import type { DepositOutput } from '../../bitcoin/wallet/deposits.ts';
 import type { UtxoHold } from '../../bitcoin/wallet/held-utxos.ts';
@@ -59,7 +59,11 @@ const closesToWallet = ({ wallet, channels }: ApiNode): boolean =>
  * Each satoshi of the wallet is either spendable, or in exactly one entry. The largest entry comes first. Without a
  * feerate, every UTXO counts as worth spending.
  */
-export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendable[] {
+export function explainFunds(
+  node: ApiNode,
+  feeratePerKw: number = 0,
+  { closingMsat }: { readonly closingMsat: Msat } = channelBalances(node),
+): Unspendable[] {
   const { wallet, channels, reserve, height } = node;
   const held = wallet.utxosByHold();
   const heldSat = (hold: UtxoHold | 'none'): Sat => sumOf(held.get(hold) ?? []);
@@ -89,7 +93,7 @@ export function explainFunds(node: ApiNode, feeratePerKw: number = 0): Unspendab
     reserve: keep(openSat),
     reserve_closed: keep(closedSat),
     reserve_htlcs: keep(htlcsSat),
-    closing: toSatFloor(channelBalances(node).closingMsat),
+    closing: toSatFloor(closingMsat),
   };
   const minedHeight = (held.get('immature') ?? []).reduce((max, { blockHeight = 0 }) => Math.max(max, blockHeight), 0);
   const heights: Partial<Record<Cause, number | undefined>> = {

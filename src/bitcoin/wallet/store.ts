@@ -35,6 +35,8 @@ const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transact
  */
 export class WalletStore {
   readonly #database: Database;
+  #isRemembering = false;
+  #remembered: { readonly numChanges: number | undefined; readonly utxos: readonly Utxo[] } | undefined;
 
   constructor(database: Database) {
     database.migrate('wallet', walletMigrations);
@@ -82,8 +84,31 @@ export class WalletStore {
     return this.#txids('SELECT txid FROM wallet_transactions WHERE block_height = ?', height);
   }
 
+  /**
+   * Runs `work`, which then reads the UTXOs again only after a write to the database. A rollback does not count as a
+   * write, so each transaction within `work` that may be rolled back must be wrapped in this method too.
+   */
+  readingOnce<T>(work: () => T): T {
+    const wasRemembering = this.#isRemembering;
+    this.#isRemembering = true;
+    try {
+      return work();
+    } finally {
+      this.#isRemembering = wasRemembering;
+      this.#remembered = undefined;
+    }
+  }
+
   /** Returns the unspent outputs, oldest first. */
   utxos(): Utxo[] {
+    if (!this.#isRemembering) return this.#readUtxos();
+    const numChanges = this.#database.get<{ count: number }>('SELECT total_changes() AS count')?.count;
+    if (this.#remembered === undefined || this.#remembered.numChanges !== numChanges)
+      this.#remembered = { numChanges, utxos: this.#readUtxos() };
+    return [...this.#remembered.utxos];
+  }
+
+  #readUtxos(): Utxo[] {
     const sql = `SELECT ${UTXO_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`;
     const utxos = outputRows<UtxoRow>().all(this.#database, this.#database.all(sql)).map(toUtxo);
     const rows = frozenRows.all(this.#database, this.#database.all('SELECT * FROM wallet_frozen'));

@@ -8,8 +8,9 @@ export const MAX_UNCONFIRMED_CHAIN = 25;
 
 /** Returns the UTXOs that are not among `taken`. */
 export function without<T extends Outpoint>(utxos: readonly T[], taken: readonly Outpoint[]): T[] {
-  const keys = new Set(taken.map(outpointText));
-  return utxos.filter((utxo) => !keys.has(outpointText(utxo)));
+  const [txids, keys] = [new Set(taken.map(({ txid }) => txid)), new Set(taken.map(outpointText))];
+  // Few UTXOs are taken, and a key for each of the others would cost most of the time.
+  return utxos.filter((utxo) => !txids.has(utxo.txid) || !keys.has(outpointText(utxo)));
 }
 
 /** Lists the wallet's UTXOs, filtered by how they may be spent. */

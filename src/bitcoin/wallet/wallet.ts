@@ -286,7 +286,7 @@ export class Wallet implements SweepWallet {
   }
 
   utxosByHold(): Map<UtxoHold | 'none', Utxo[]> {
-    return utxosByHold(this.#utxoSet, this.#changeRule);
+    return this.readingOnce(() => utxosByHold(this.#utxoSet, this.#changeRule));
   }
 
   frozenSat(): Sat {
@@ -325,7 +325,9 @@ export class Wallet implements SweepWallet {
   /** Like `listUnspent`, but without the addresses, which take most of its time. */
   unspent(which: 'all' | 'available'): CountedUtxo[] {
     const unconfirmed = (): Utxo[] => this.#utxoSet.free().filter(({ blockHeight }) => blockHeight === undefined);
-    const utxos = which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.spendable(), ...unconfirmed()];
+    const utxos = this.readingOnce(() =>
+      which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.spendable(), ...unconfirmed()],
+    );
     const tip = this.#store.tip();
     return utxos.map((utxo) => ({ confirmations: this.#utxoSet.confirmations(utxo, tip), ...utxo }));
   }
@@ -410,7 +412,12 @@ export class Wallet implements SweepWallet {
   /** Runs wallet calls as a dry run: returns their result, and rolls back their writes. */
   dryRun<T>(work: () => T): T {
     this.#checkTip();
-    return dryRun(this.#database, work);
+    return this.readingOnce(() => dryRun(this.#database, work));
+  }
+
+  /** Runs calls of this wallet, and spares them reading the same UTXOs many times. `work` must open no transaction. */
+  readingOnce<T>(work: () => T): T {
+    return this.#store.readingOnce(work);
   }
 
   addFunds(request: FundsRequest): FundedInputs {
@@ -561,7 +568,7 @@ export class Wallet implements SweepWallet {
   #write<T>(work: () => T): T {
     this.reserve.utxosChanged();
     this.#checkTip();
-    return atomically(this.#database, work);
+    return this.readingOnce(() => atomically(this.#database, work));
   }
 
   /** A new transaction takes its locktime from the stored tip, and a flipped bit could keep it from confirming. */

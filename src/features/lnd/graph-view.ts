@@ -57,12 +57,11 @@ export function edgeOf(node: Node, id: bigint): Edge | undefined {
 /** Returns the ids that may have an edge, in lnd's order: those of one node, or all. */
 export function idsOf({ graph, channels, nodeId: self }: Node, nodeId?: NodeId): BigUint64Array {
   const own = nodeId === undefined || nodeId === self ? [...channels.all()] : channels.ofPeer(nodeId);
-  const ids = new Set(nodeId === undefined ? graph.shortChannelIds() : graph.channelsOf(nodeId));
-  for (const { data } of own.filter(isInGraph)) {
-    for (const id of uniqueIdsOf(data)) ids.delete(id);
-    ids.add(listedIdOf(data));
-  }
-  return BigUint64Array.from(ids).toSorted();
+  const inGraph = own.filter(isInGraph);
+  const ownIds = new Set(inGraph.flatMap(({ data }) => [...uniqueIdsOf(data), listedIdOf(data)]));
+  const known = [...(nodeId === undefined ? graph.shortChannelIds() : graph.channelsOf(nodeId))];
+  const listed = new Set(inGraph.map(({ data }) => listedIdOf(data)));
+  return new BigUint64Array([...known.filter((id) => !ownIds.has(id)), ...listed]).sort();
 }
 
 export const edgesAt = (node: Node, nodeId: NodeId): Edge[] =>

@@ -6,12 +6,14 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import { untrackedCpfpOf, withOwnCpfp } from '../../../lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
-import { shownEnded, shownLive, type ShownChannel } from './shown-channel.ts';
+import { mapped } from '../../long-lists.ts';
+import { shownAt, type ShownChannel } from './shown-channel.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
 
@@ -31,15 +33,22 @@ export interface ChannelTransactions {
 }
 
 /** Returns a function that lists the transactions of all channels. Channels that are over are read once. */
-export function transactionsOfChannels(node: ApiNode): () => ChannelTransactions[] {
+export function transactionsOfChannels(node: ApiNode): () => Steps<ChannelTransactions[]> {
   const over = new Map<number, ChannelTransactions>();
-  return () => {
-    const indexes = node.channelStore.indexes('ended');
-    if (indexes.some((index) => !over.has(index))) {
-      for (const shown of shownEnded(node)) over.set(shown.snapshot.data.channelIndex, transactionsOf(node, shown));
-    }
-    const live = [...node.channels.all()].map((channel) => transactionsOf(node, shownLive(node, channel)));
-    return [...live, ...indexes.flatMap((index) => over.get(index) ?? [])];
+  const read = (index: number): ChannelTransactions | undefined => {
+    const shown = shownAt(node, index);
+    const transactions = shown && transactionsOf(node, shown);
+    if (transactions !== undefined && shown?.live === undefined) over.set(index, transactions);
+    return transactions;
+  };
+  return function* () {
+    const [live, ended] = [[...node.channels.all()], node.channelStore.indexes('ended')];
+    const ofLive = yield* mapped(live, ({ index }) => read(index));
+    yield* mapped(
+      ended.filter((index) => !over.has(index)),
+      read,
+    );
+    return [...ofLive, ...ended.flatMap((index) => over.get(index) ?? [])];
   };
 }
 

@@ -116,6 +116,7 @@ function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
         'is the funding transaction of a channel that an external wallet funded',
         RAISE_FEE_ADVICE,
       );
+    if (channel.lifecycle === 'normal' || data.fundingSpend !== undefined) continue;
     const { closing } = pendingOf(node, shownLive(node, channel), here).view;
     if (closing?.txid !== txid || closing.confirmations > 0) continue;
     if (!isConfirmed) {

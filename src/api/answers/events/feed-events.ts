@@ -4,6 +4,7 @@ import type { ChannelData, Funding } from '../../../../machines/channel/data.ts'
 import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
+import { atOnce } from '../../../common/runtime/slices.ts';
 import { InvalidValue, readRow, unlessDamaged } from '../../../common/storage/damaged-rows.ts';
 import {
   CHANNEL_LOST,
@@ -77,7 +78,7 @@ export function feedEvents(node: ApiNode): (entries: readonly FeedEntry[]) => Fe
       entries.filter(({ type }) => type.startsWith('onchain.')),
       ({ id, snapshot = '' }) => [id, readMovement(snapshot)] as const,
     );
-    const views = onchain.length === 0 ? [] : viewsOf(onchain.map(([, movement]) => movement));
+    const views = onchain.length === 0 ? [] : atOnce(viewsOf(onchain.map(([, movement]) => movement)));
     const transactions = new Map(onchain.map(([id, { outputs }], at) => [id, { outputs, ...views[at] }]));
     return each(entries, (entry) => eventOf(entry, transactions.get(entry.id) ?? paymentData(node, entry)));
   };

@@ -11,7 +11,7 @@ import { failure, notFound } from '../status.ts';
 import { channelAt } from './channels-views.ts';
 import { routeCalls } from './graph-routes.ts';
 
-const [ITEMS_PER_STEP, MAX_SEARCHES] = [20, 32];
+const [ITEMS_PER_STEP, MAX_SEARCHES] = [4, 32];
 
 const mapped: typeof mappedBy = (items, map) => mappedBy(items, map, ITEMS_PER_STEP);
 
@@ -49,6 +49,12 @@ export function* diameterOf(neighbours: ReadonlyMap<NodeId, readonly NodeId[]>, 
   return diameter;
 }
 
+/** Sorts node ids in groups with the same first digits, since sorting all of mainnet's takes too long for one step. */
+function* sorted(nodeIds: Iterable<NodeId>): Steps<NodeId[]> {
+  const groups = [...Map.groupBy(nodeIds, (nodeId) => nodeId.slice(0, 4))].sort(([a], [b]) => (a < b ? -1 : 1));
+  return (yield* mappedBy(groups, ([, group]) => group.sort())).flat();
+}
+
 function edgeAt(node: Node, chanPoint: string): view.Edge | undefined {
   const [, txid, index] = /^([0-9a-f]{64}):(\d+)$/.exec(chanPoint.toLowerCase()) ?? [];
   if (txid === undefined) throw failure('outpoint should be of the form txid:index');
@@ -65,7 +71,9 @@ export const graphCalls: readonly Served[] = [
       const { node } = call;
       const { edges, neighbours } = await whileAwaited(call, allEdges(node));
       const shown = edges.filter(({ isAnnounced }) => isAnnounced || includeUnannounced);
-      const nodeSteps = mapped([...neighbours.keys()].toSorted(), (nodeId) => view.lndNodeOf(node, nodeId));
+      const nodeSteps = mapped(await whileAwaited(call, sorted(neighbours.keys())), (nodeId) =>
+        view.lndNodeOf(node, nodeId),
+      );
       const edgeSteps = mapped(shown, (edge) => view.lndEdgeOf(node, edge));
       return { nodes: await whileAwaited(call, nodeSteps), edges: await whileAwaited(call, edgeSteps) };
     },

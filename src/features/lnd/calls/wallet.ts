@@ -219,11 +219,14 @@ export const walletCalls: readonly Served[] = [
       // lnd always has this account, for imported keys.
       if (account === 'imported') return {};
       checkAccount(account);
-      const { confirmedSat, unconfirmedSat, reservedSat, frozenSat = 0n, reservedForFeesSat } = onchainBalance(node);
+      const { wallet } = node;
+      const [balance, utxos] = wallet.readingOnce(() => [onchainBalance(node), wallet.unspent('available')] as const);
+      const { confirmedSat, unconfirmedSat, reservedSat, frozenSat = 0n, reservedForFeesSat } = balance;
       const totalBalance = confirmedSat + unconfirmedSat - frozenSat;
-      const confirmedBalance = node.wallet
-        .unspent('available')
-        .reduce((sum, utxo) => (utxo.confirmations >= Math.max(1, minConfs) ? sum + utxo.amountSat : sum), 0n);
+      const confirmedBalance = utxos.reduce(
+        (sum, utxo) => (utxo.confirmations >= Math.max(1, minConfs) ? sum + utxo.amountSat : sum),
+        0n,
+      );
       const balances = { confirmedBalance, unconfirmedBalance: totalBalance - confirmedBalance };
       return {
         totalBalance,
