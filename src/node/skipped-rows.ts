@@ -2,7 +2,9 @@
 import { z } from 'zod';
 import { safeEncode } from '../api/compiled.ts';
 import { MAX_SKIPPED_ROWS } from '../api/contract/lists.ts';
+import { longListsOf, sliced } from '../api/long-lists.ts';
 import type { Methods } from '../api/method.ts';
+import { fitsSchema } from '../api/output-json.ts';
 import { notingSkipped, reportDamage } from '../common/storage/damaged-rows.ts';
 import type { Database } from '../common/storage/database.ts';
 
@@ -42,7 +44,11 @@ export function withSkippedRows<Api extends object>(api: Api, contract: Methods,
     return [
       name,
       async (...parameters) => {
-        const read = async (): ReturnType<Call> => withoutInvalidEntries(schema, await call(...parameters), database);
+        const read = async (): ReturnType<Call> => {
+          const output = await call(...parameters);
+          const isLongAndValid = longListsOf(output).length > 0 && (await sliced(fitsSchema(schema, output)));
+          return isLongAndValid ? output : withoutInvalidEntries(schema, output, database);
+        };
         const [output, skipped] = await notingSkipped(database, read, TABLES[name]);
         return skipped.length === 0 ? output : { ...output, skippedRows: skipped.slice(0, MAX_SKIPPED_ROWS) };
       },

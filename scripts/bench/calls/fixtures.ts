@@ -3,6 +3,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { Output } from '../../../src/features/all/contract.ts';
 import { FAR_NODE } from './graph.ts';
 import type { Scene } from './scene.ts';
+import { withoutGossip } from './site.ts';
 
 export const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
 export const FAR_ID = hexOf(FAR_NODE);
@@ -39,6 +40,7 @@ export async function withdrawal(scene: Scene): Promise<{ txid: string }> {
 export async function newPeer(scene: Scene, isConnected: boolean): Promise<string> {
   const { mesh, self } = scene.site;
   const peer = mesh.add(`newcomer ${scene.next()}`);
+  peer.adapt = withoutGossip;
   await scene.site.start([peer]);
   if (isConnected) await mesh.outcome(mesh.connect(self, peer));
   return peer.nodeId;

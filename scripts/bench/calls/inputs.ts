@@ -3,8 +3,6 @@ import { towerAddressText } from '../../../protocols/watchtower/tower-address.ts
 import { draftOf, OUTSIDE_SCRIPT, signed } from '../../../src/devnet/testing/simulated/outside-wallet.ts';
 import { MeshTower } from '../../../src/devnet/testing/simulated/tower.ts';
 import type { MethodName } from '../../../src/features/all/contract.ts';
-// A node loads this module when it first needs it, and the virtual clock would not wait for that.
-import '../../../src/features/nwc/service.ts';
 import {
   ADDRESS,
   AMOUNT,
@@ -22,6 +20,7 @@ import type { Scene } from './scene.ts';
 const TERMS = { ...AMOUNT, description: 'coffee' };
 const COIN_SAT = 1_000_001n;
 const NO_TOWER = 'only a daemon with a tower has it';
+const NO_RELAY = 'it needs a Nostr relay';
 const NO_WEB = "it asks somebody else's web server";
 const NO_PAYWALL = 'it needs the stream channel of a paywall';
 
@@ -205,12 +204,8 @@ export const INPUTS: Partial<Record<MethodName, Plan>> = {
     await mesh.runFor(1_000);
     return { number: (await scene.ask('inbox', {})).messages.at(-1)?.number, text: 'See you there' };
   },
-  createnwc: (scene) => ({ ...named(scene), relays: ['wss://relay.example'] }),
-  revokenwc: async (scene) => {
-    const input = { ...named(scene), relays: ['wss://relay.example'] };
-    await scene.ask('createnwc', input);
-    return { connection: input.name };
-  },
+  createnwc: NO_RELAY,
+  revokenwc: NO_RELAY,
   towerinvite: NO_TOWER,
   towerrenew: NO_TOWER,
   towerguests: NO_TOWER,

@@ -26,6 +26,12 @@ const IMAGE_FILE = 'mesh';
 /** A folder has this file once its node is complete. */
 export const BUILT_FILE = 'built';
 
+/** The peers share this thread, so what they did with gossip would count as the node's pause. */
+export const withoutGossip: MeshNode['adapt'] = (options) => ({
+  ...options,
+  network: overriding(options.network, { publishGossip: async () => {}, tellGossip() {}, async *requestSync() {} }),
+});
+
 export class Site {
   readonly mesh: Mesh;
   readonly self: MeshNode;
@@ -55,16 +61,7 @@ export class Site {
       nostr: { clock: this.mesh.clock, defaultRelays: async () => [], open: () => ({ send() {}, close() {} }) },
       sendWebhook: async () => ({ status: 200 }),
     };
-    // The peers share this thread, so what they did with gossip would count as the node's pause.
-    for (const node of this.mesh.nodes)
-      node.adapt = (options) => ({
-        ...options,
-        network: overriding(options.network, {
-          publishGossip: async () => {},
-          tellGossip() {},
-          async *requestSync() {},
-        }),
-      });
+    for (const node of this.mesh.nodes) node.adapt = withoutGossip;
   }
 
   /** Starts all nodes from a copy of what `save` has left in `saved`. */

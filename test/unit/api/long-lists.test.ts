@@ -7,7 +7,7 @@ import { outputsByTransaction } from '../../../src/api/answers/closing/outputs-b
 import { pendingApi } from '../../../src/api/answers/closing/pending-api.ts';
 import { graphApi } from '../../../src/api/answers/graph-api.ts';
 import { jsonBytes } from '../../../src/api/long-lists.ts';
-import { outputJson, outputJsonSteps } from '../../../src/api/output-json.ts';
+import { fitsSchema, outputJson, outputJsonSteps } from '../../../src/api/output-json.ts';
 import { CALLS_PATH } from '../../../src/api/request-limits.ts';
 import { letOthersWork } from '../../../src/common/runtime/other-work.ts';
 import { atOnce, STEPS_PER_SLICE, type Steps } from '../../../src/common/runtime/slices.ts';
@@ -40,6 +40,8 @@ test('a long response is encoded in steps, to the same bytes as at once', () => 
   const [bytes, numWriting] = counted(jsonBytes(json as object));
   expect(Buffer.from(bytes).toString()).toBe(graphText);
   expect(Math.min(numConverting, numWriting)).toBeGreaterThanOrEqual(LENGTH);
+  expect(counted(fitsSchema(contract.graph.output, graph))).toEqual([true, numConverting]);
+  expect(atOnce(fitsSchema(contract.graph.output, { ...graph, nodes: [...graph.nodes, {}] }))).toBe(false);
   const mixed = { none: undefined, total: 1, items: many(null), few: [{}] };
   expect(Buffer.from(atOnce(jsonBytes(mixed))).toString()).toBe(JSON.stringify(mixed));
 });
@@ -83,7 +85,6 @@ test('long lists of channels are built in slices', async () => {
   const scids = [...many(1n), ...many(2n)];
   const calls = {
     channels: () => channelsApi(node).channels({}),
-    setpolicy: () => channelsApi(node).setpolicy({ feeBaseMsat: 1n }),
     pending: () => pendingApi(node).pending({}),
     graph: () => graphApi(fake({ graph: { shortChannelIds: () => scids, nodeIds: () => [], channel() {} } })).graph({}),
   };
@@ -91,6 +92,9 @@ test('long lists of channels are built in slices', async () => {
     const first = await Promise.race([call().then(() => 'response'), letOthersWork().then(() => 'other work')]);
     expect(first, name).toBe('other work');
   }
+  const turns = vi.spyOn(node.dispatcher, 'inTurn');
+  expect((await channelsApi(node).setpolicy({ feeBaseMsat: 1n })).channels).toHaveLength(channels.length);
+  expect(turns).toHaveBeenCalledTimes(channels.length / 10);
   expect(counted(listChannels(node, { limit: STEPS_PER_SLICE }))[1]).toBe(STEPS_PER_SLICE);
 });
 

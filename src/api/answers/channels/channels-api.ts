@@ -2,11 +2,12 @@ import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { isBeforeClose } from '../../../../machines/channel/lifecycle.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { requireHtlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
-import type { NodeApi } from '../../contract.ts';
+import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
-import { mapped, sliced } from '../../long-lists.ts';
+import { sliced } from '../../long-lists.ts';
 import { closeChannel } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
@@ -18,6 +19,8 @@ import { entryView } from './part-views.ts';
 
 const JOURNAL_TAIL = 10;
 const JOURNAL_PAGE = 100;
+/** Each new policy is written to disk and signed for gossip. */
+const POLICIES_PER_TURN = 10;
 
 type Methods = Pick<NodeApi, 'channels' | 'channel' | 'journal' | 'setpolicy' | 'close'>;
 
@@ -67,29 +70,37 @@ export function channelsApi(node: ApiNode): Methods {
         ...(feeBaseMsat !== undefined && { feeBaseMsat: Number(feeBaseMsat) }),
         ...(inboundFeeBaseMsat !== undefined && { inboundFeeBaseMsat: Number(inboundFeeBaseMsat) }),
       }) as PolicyChoice;
-      await node.dispatcher.inTurn(() => {
-        const plan = chosen.map((channel) => {
-          const { data, index } = channel;
-          const now = node.policies.of(index);
-          const planned = policyChanges(now, choice);
-          const name = data.shortChannelId === undefined ? hexOf(channelIdOf(data)) : formatScid(data.shortChannelId);
-          if (ref !== undefined || isBeforeClose(channel.lifecycle)) requireHtlcLimits(data, name, now, planned);
-          return { channel, changes: planned };
+      const planOf = (channel: LiveChannel) => {
+        const { data, index } = channel;
+        const now = node.policies.of(index);
+        const planned = policyChanges(now, choice);
+        const name = data.shortChannelId === undefined ? hexOf(channelIdOf(data)) : formatScid(data.shortChannelId);
+        if (ref !== undefined || isBeforeClose(channel.lifecycle)) requireHtlcLimits(data, name, now, planned);
+        return { channel, changes: planned };
+      };
+      // If one channel cannot have the policy, no channel is changed.
+      if (chosen.length > POLICIES_PER_TURN) chosen.forEach(planOf);
+      const channels: Output<'setpolicy'>['channels'] = [];
+      for (let start = 0; start < chosen.length; start += POLICIES_PER_TURN) {
+        const plan = await node.dispatcher.inTurn(() => {
+          const live = chosen
+            .slice(start, start + POLICIES_PER_TURN)
+            .flatMap(({ index }) => node.channels.get(index) ?? []);
+          const planned = live.map(planOf);
+          for (const each of planned) node.balanceFees.choose(each.channel, each.changes);
+          return planned;
         });
-        for (const each of plan) node.balanceFees.choose(each.channel, each.changes);
-      });
-      // Each new policy is signed for gossip.
-      const announcing = mapped(chosen, (planned) => {
-        const channel = node.channels.get(planned.index);
-        if (channel !== undefined) node.balanceFees.policyChanged(channel);
-        const { data, isUsable } = channel ?? planned;
-        return {
-          channelId: hexOf(channelIdOf(data)),
-          ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
-          policy: localPolicy(node, data, !isUsable),
-        };
-      });
-      return { channels: await sliced(announcing) };
+        for (const { channel } of plan) {
+          node.balanceFees.policyChanged(channel);
+          const { data, isUsable } = channel;
+          channels.push({
+            channelId: hexOf(channelIdOf(data)),
+            ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+            policy: localPolicy(node, data, !isUsable),
+          });
+        }
+      }
+      return { channels };
     },
 
     close: ({ channel: ref, ...options }) => closeChannel(node, findLiveChannel(node, ref), options),

@@ -62,6 +62,7 @@ export function checkUtxoTerms({ wallet }: Node, terms: UtxoTerms, utxos?: reado
   const { minConfs, spendUnconfirmed } = terms;
   if (minConfs < 0) throw failure('minimum number of confirmations must be a non-negative number');
   if (minConfs > 0 && spendUnconfirmed) throw failure('SpendUnconfirmed set to true with MinConfs > 0');
+  if (minConfs <= 1) return;
   const isTooYoung = ({ confirmations }: { confirmations: number }): boolean =>
     confirmations > 0 && confirmations < minConfs;
   if (wallet.unspent('available').some((utxo) => isTooYoung(utxo) && utxos?.includes(outpointText(utxo)) !== false))
@@ -105,7 +106,9 @@ export async function dryRun(node: Node, plan: Plan): Promise<{ feeSat: Sat; inp
     const request = { outputs, feeratePerKw, reference: 'estimate', choice: choiceOf(utxos) };
     const { transaction, feeSat } = wallet.dryRun(() => wallet.fundTransaction(request));
     const inputs = transaction.ins.map(({ hash, index }) => `${displayTxid(hash)}:${index}`);
-    if (!plan.spendUnconfirmed && unconfirmedOf(node).some((utxo) => inputs.includes(utxo))) throw failure(shortfall);
+    const isUnconfirmed = (input: string): boolean =>
+      wallet.confirmationHeight(parseOutpoint(input).txid) === undefined;
+    if (!plan.spendUnconfirmed && inputs.some(isUnconfirmed)) throw failure(shortfall);
     return { feeSat, inputs, feeratePerKw };
   } catch (error) {
     throw error instanceof WalletError && error.code === 'insufficient_funds' ? failure(shortfall) : error;
