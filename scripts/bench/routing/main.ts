@@ -2,7 +2,8 @@
  * How fast a route is found, beside LDK's router on the same graph and the same pairs in the same run, and how dear;
  * what the graph takes to load and to hold; and how the time grows with the graph.
  *
- * Arguments: how many pairs of each amount (default 500), and of a quarter as many payments in parts.
+ * Arguments: how many pairs of each amount (default 500), and of a quarter as many payments in parts. With
+ * `--hard-cases`, only `measureHardCases` runs.
  */
 import { systemClock } from '../../../src/common/runtime/clock.ts';
 import { AdjacencyIndex } from '../../../src/lightning/routing/graph/adjacency-index.ts';
@@ -16,11 +17,13 @@ import { countArgument } from '../shared/arguments.ts';
 import { memoryMB, percentile, plot, table } from '../shared/figures.ts';
 import { localChannelsOf, pairsOf, type Pair } from './graph-pairs.ts';
 import { addRows, mainnetRows, withoutContradictions } from './graph-rows.ts';
+import { measureHardCases } from './hard-cases.ts';
 import { largerGraph } from './larger-graph.ts';
 import { LdkRouter, type LdkRoute, type LdkScoring } from './ldk-router.ts';
 import { FEES, FINAL_CLTV_DELTA, MAX_CLTV_DELTA, MAX_PARTS, maxFeeOf } from './terms.ts';
 
-const count = countArgument(process.argv[2], 500, 'a number of pairs');
+const isHardCases = process.argv[2] === '--hard-cases';
+const count = countArgument(process.argv[isHardCases ? 3 : 2], isHardCases ? 200 : 500, 'a number of pairs');
 const AMOUNTS_SAT = [1_000n, 100_000n, 5_000_000n];
 /** Pairs without a route are passed over, but not for ever. */
 const MOST_WITHOUT = 10;
@@ -155,6 +158,10 @@ const HEADS = [
 ];
 
 const rows = withoutContradictions(mainnetRows());
+if (isHardCases) {
+  measureHardCases(rows, count);
+  process.exit();
+}
 
 const before = memoryMB();
 const graph = addRows(new ChannelGraph(), rows);

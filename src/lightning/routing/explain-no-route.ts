@@ -13,11 +13,12 @@ import {
 import { maximumFlow } from './parts/maximum-flow.ts';
 import type { RouteRequest } from './route-request.ts';
 import type { Measure } from './search/dijkstra.ts';
+import { STEPS } from './search/search-budget.ts';
 import type { BrokenLimits, SearchLimits } from './search/search-limits.ts';
 
 /**
  * Collects the evidence of a search that found nothing: looks at the graph once more and counts what rules out each
- * edge. A trial gets only the limits that the search itself has met.
+ * edge. A trial gets only the limits that the search itself has met. Figures that the budget does not cover are left out.
  */
 export function explainNoRoute(
   graph: SearchGraph,
@@ -34,11 +35,8 @@ export function explainNoRoute(
   const reason = broken !== undefined ? 'limited' : isConnected ? 'constrained' : 'disconnected';
   if (isTrial) return noRoute(reason, request, { tally });
   const least = broken === undefined ? undefined : leastOf(graph, limits);
-  return noRoute(reason, request, {
-    tally,
-    sendable: sendableOf(graph, limits),
-    ...(least !== undefined && { least }),
-  });
+  const sendable = sendableOf(graph, limits);
+  return noRoute(reason, request, { tally, ...(sendable && { sendable }), ...(least && { least }) });
 }
 
 /**
@@ -47,7 +45,8 @@ export function explainNoRoute(
  * payee.
  */
 function countRuledOut(graph: SearchGraph, limits: SearchLimits, tally: ConstraintTally): boolean {
-  const seen = new Set([graph.payee]);
+  const seen = new Uint8Array(graph.nodeSlots);
+  seen[graph.payee] = 1;
   const queue = [graph.payee];
   let isRuledOut = false;
   const look = (from: number, constraint: Constraint | undefined): void => {
@@ -55,27 +54,31 @@ function countRuledOut(graph: SearchGraph, limits: SearchLimits, tally: Constrai
     if (constraint !== undefined) {
       isRuledOut = true;
       tally.ruleOut(constraint);
-    } else if (!seen.has(from)) {
-      seen.add(from);
+    } else if (seen[from] === 0) {
+      seen[from] = 1;
       queue.push(from);
     }
   };
   for (let node = queue.pop(); node !== undefined; node = queue.pop()) edgesInto(graph, limits, node, look);
-  return isRuledOut || seen.has(graph.source);
+  return isRuledOut || seen[graph.source] === 1 || graph.budget.isSpent;
 }
 
-/** Visits each edge that leads into a node, with the first constraint that rules it out. No path passes our own node. */
+/**
+ * Visits each edge that leads into a node, with the first constraint that rules it out. No path passes our own node.
+ * Visits none once the budget is spent.
+ */
 export function edgesInto(
   graph: SearchGraph,
   limits: SearchLimits,
   node: number,
   visit: (from: number, constraint: Constraint | undefined, edge: number) => void,
 ): void {
-  if (node === graph.source) return;
+  if (node === graph.source || graph.budget.isSpent) return;
   for (const edge of graph.extraInto(node)) visit(edge.from, whatRulesOutExtra(graph, limits, edge), edge.id);
   if (node >= graph.graphNodes) return;
   const { firstInto, nextInto, ends } = graph.arrays;
   for (let edge = firstInto[node] as number; edge !== -1; edge = nextInto[edge] as number) {
+    graph.budget.spend(STEPS.lookup);
     const from = ends[edge] as number;
     if (from === graph.source || graph.edgeMask[edge] === EDGE_REPLACED) continue;
     visit(from, whatRulesOut(graph, limits, edge, from), edge);
@@ -131,7 +134,7 @@ const lacksFeatures = (graph: SearchGraph, node: number): boolean =>
 /** The smallest part that counts is the amount divided by this. */
 const LEAST_PART = 20;
 
-function sendableOf(graph: SearchGraph, { amount, maxAmount, prices }: SearchLimits): Sendable {
+function sendableOf(graph: SearchGraph, { amount, maxAmount, prices }: SearchLimits): Sendable | undefined {
   const local = graph.extraOutOf(graph.source).filter(({ id, disabled }) => !disabled && !graph.isExcluded(id));
   const { bottleneck } = graph.workspace.distances;
   const isReached = bottleneck.runForward(graph, {
@@ -148,6 +151,7 @@ function sendableOf(graph: SearchGraph, { amount, maxAmount, prices }: SearchLim
   const inPartsMsat = isReached
     ? maximumFlow(graph, { wanted, least: Math.max(1, Math.floor(Math.min(amount, localMsat) / LEAST_PART)) }).amount
     : 0;
+  if (graph.budget.isSpent) return undefined;
   return {
     localMsat: msatOf(localMsat),
     onePartMsat: msatOf(onePartMsat),
@@ -159,10 +163,9 @@ function leastOf(
   graph: SearchGraph,
   { amount, prices, maxAmount, finalCltvDelta }: SearchLimits,
 ): LeastOfAnyPath | undefined {
-  const distance = (measure: Measure): number => {
-    const search = graph.workspace.distances[measure];
-    search.runForward(graph, { measure, amount, maxAmount, prices, target: graph.payee });
-    return search.lowerBound(graph.payee);
-  };
-  return { feeMsat: msatOf(distance('fee')), blocks: distance('blocks') + finalCltvDelta, hops: distance('hops') };
+  const request = { amount, maxAmount, prices, target: graph.payee, mayLoop: true };
+  const distance = (measure: Measure): number =>
+    graph.workspace.distances[measure].runFromBothEnds(graph, { measure, ...request })?.length ?? 0;
+  const [fee, blocks, hops] = [distance('fee'), distance('blocks'), distance('hops')];
+  return graph.budget.isSpent ? undefined : { feeMsat: msatOf(fee), blocks: blocks + finalCltvDelta, hops };
 }

@@ -34,7 +34,7 @@ export type Constraint = (typeof CONSTRAINTS)[number];
  * - `constrained`: paths exist, and each has a channel that does not carry the amount
  * - `limited`: paths carry the amount, and each breaks the limit on fees, on the time lock or on hops
  * - `disconnected`: nothing that is known connects us with the payee
- * - `search_exhausted`: the search gave up at its bound, so there may be a route
+ * - `search_exhausted`: the search spent its budget or met its bound on labels, so there may be a route
  */
 export type NoRouteReason =
   | 'payee_is_self'
@@ -132,8 +132,7 @@ export const REASONS: Readonly<Record<NoRouteReason, string>> = {
   limited: 'every path that can carry it breaks a limit on fees, time lock or hops',
   disconnected: 'no known path connects this node with the payee',
   search_exhausted:
-    'the search gave up before it had tried every path, so there may be one ' +
-    '(try higher limits on fees and time lock, or another amount)',
+    'the search gave up before it had tried every path, since the graph has more possible paths than one search may examine',
 };
 
 export interface NoRouteEvidence {

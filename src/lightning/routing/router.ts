@@ -17,6 +17,7 @@ import { REASONS, type NoRoute } from './no-route.ts';
 import { findParts, type FoundParts } from './parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from './route-request.ts';
 import { findPath, findPaths, type FoundRoute, type PathContext, type RouteResult } from './search/find-path.ts';
+import { SearchBudget } from './search/search-budget.ts';
 import { mayLeaveBy } from './steering.ts';
 import { DEFAULT_WEIGHTS, Prices, type Weights } from './weights.ts';
 
@@ -39,12 +40,14 @@ export interface RouterOptions {
 
 /**
  * The router finds routes through the network, and learns from each attempt. It is synchronous: a call is one step of
- * its caller's turn.
+ * its caller's turn. A caller that searches several times for one event passes the same `SearchBudget` to each call.
  */
 export class Router {
   readonly #options: RouterOptions;
   readonly #adjacency: AdjacencyIndex;
   readonly #diagnoses: TimeBudget;
+  /** A diagnosis goes on with the budget of the search that failed. */
+  readonly #budgets = new WeakMap<NoRoute, SearchBudget>();
 
   constructor(options: RouterOptions) {
     this.#options = options;
@@ -54,13 +57,16 @@ export class Router {
 
   /** See `findPath`. "No route" is a result. Only an invalid request throws `RoutingError`. */
   findRoute(request: RouteRequest): RouteResult {
-    return findPath(this.#context(), request);
+    return this.#spending(new SearchBudget(), (budget) => findPath(this.#context(budget), request));
   }
 
   /** See `findParts` and `findBlindedParts`. */
-  findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute {
-    if (request.blindedPaths !== undefined) return findBlindedParts(this.#context(), request, maxParts);
-    return this.#direct(request) ?? findParts(this.#context(), request, maxParts);
+  findParts(request: RouteRequest, maxParts: number, budget: SearchBudget = new SearchBudget()): FoundParts | NoRoute {
+    return this.#spending(budget, () =>
+      request.blindedPaths === undefined
+        ? (this.#direct(request, budget) ?? findParts(this.#context(budget), request, maxParts))
+        : findBlindedParts(this.#context(budget), request, maxParts),
+    );
   }
 
   /** Explains why `findParts` returned `result`. This takes several searches, so call it once, when the payment ends. */
@@ -81,17 +87,18 @@ export class Router {
     maxParts: number,
     result: NoRoute,
     retry: Retry | undefined,
-  ): Diagnosis {
+  ): Diagnosis | undefined {
+    const budget = this.#budgets.get(result) ?? new SearchBudget();
     const search: Search = request.blindedPaths === undefined ? findParts : findBlindedParts;
     const offline = retry?.offlineHops.flatMap(([from, to]) => this.#channelsBetween(from, to, request)) ?? [];
     const channels = [...(retry?.failedChannels ?? []), ...offline];
     const narrowed = withAdvice(request, { retry: true, exclude: { channels } });
-    return diagnose(new Trials(search, this.#context([]), standings, narrowed, maxParts), result, retry);
+    return diagnose(new Trials(search, this.#context(budget, []), standings, narrowed, maxParts), result, retry);
   }
 
   /** See `findPaths`. */
   findRoutes(request: RouteRequest, count: number): readonly FoundRoute[] | NoRoute {
-    return findPaths(this.#context(), request, count);
+    return this.#spending(new SearchBudget(), (budget) => findPaths(this.#context(budget), request, count));
   }
 
   /** See `explainRoute`. */
@@ -118,14 +125,24 @@ export class Router {
     applyGraphChange(this.#options.graph, change);
   }
 
+  #spending<Found extends object>(
+    budget: SearchBudget,
+    search: (budget: SearchBudget) => Found | NoRoute,
+  ): Found | NoRoute {
+    const result = search(budget);
+    if ('reason' in result) this.#budgets.set(result, budget);
+    return result;
+  }
+
   /** No route is cheaper than a channel with the payee, so a hub need not examine its other channels. */
-  #direct(request: RouteRequest): FoundParts | undefined {
+  #direct(request: RouteRequest, budget: SearchBudget): FoundParts | undefined {
     const direct = this.#options
       .localChannels(request.payee)
       .filter(
         ({ peer, online, spendableMsat }) => peer === request.payee && online && spendableMsat >= request.amountMsat,
       );
-    const result = direct.length > 0 ? findParts(this.#context(direct), request, 1) : undefined;
+    const result =
+      direct.length > 0 ? findParts({ isTrial: true, ...this.#context(budget, direct) }, request, 1) : undefined;
     return result?.found === true ? result : undefined;
   }
 
@@ -138,9 +155,9 @@ export class Router {
     return [...graph.channelsOf(from).filter((id) => ofNext.has(id)), ...hinted.map((hop) => hop.shortChannelId)];
   }
 
-  #context(localChannels = this.#options.localChannels()): PathContext {
+  #context(budget: SearchBudget, localChannels = this.#options.localChannels()): PathContext {
     const { self, weights } = this.#options;
-    return { adjacency: this.#adjacency, self, localChannels, ...(weights && { weights }) };
+    return { adjacency: this.#adjacency, self, localChannels, budget, ...(weights && { weights }) };
   }
 }
 

@@ -19,6 +19,7 @@ import {
   type RouteRequest,
 } from '../../routing/route-request.ts';
 import type { Router } from '../../routing/router.ts';
+import { SearchBudget } from '../../routing/search/search-budget.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import type { BusyHops } from './busy-hops.ts';
 import type { LivePayment } from './live-payment.ts';
@@ -32,7 +33,7 @@ const MAX_DETOURS = 10;
 
 /** The router methods that the payment code uses. */
 export interface PaymentRouter extends Pick<Router, 'nodeAt' | 'diagnose'> {
-  findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute;
+  findParts(request: RouteRequest, maxParts: number, budget?: SearchBudget): FoundParts | NoRoute;
   reportOutcome(outcome: AttemptOutcome): RetryAdvice;
 }
 
@@ -68,8 +69,10 @@ export function searchRoutes(
     // A node may be reported as offline falsely, so we still try it if no route avoids it.
     const nodes = offlineNodes(data).filter((id) => id !== rest.payee);
     const around = nodes.length === 0 ? undefined : without(rest, { nodes });
-    const request = around !== undefined && router.findParts(around, maxParts).found ? around : rest;
-    const plain = router.findParts(request, maxParts);
+    const budget = new SearchBudget();
+    const avoiding = around && budget.withShare(1 / 2, () => router.findParts(around, maxParts, budget));
+    const [request, plain] =
+      around && avoiding?.found ? [around, avoiding] : [rest, router.findParts(rest, maxParts, budget)];
     if (!plain.found) {
       const isLoading = isGraphLoading?.() === true && mayBeInGraph(plain);
       // Right after startup, our peers may not have reconnected yet. Let the payment wait for them instead of failing.
@@ -88,7 +91,7 @@ export function searchRoutes(
     const findWithout = (exclusions: readonly Exclusions[]): FoundParts | undefined => {
       let narrowed = exclusions.reduce(without, request);
       for (let round = 0; round < MAX_DETOURS; round++) {
-        const found = router.findParts(narrowed, maxParts);
+        const found = router.findParts(narrowed, maxParts, budget);
         if (!found.found) break;
         const directions = found.parts.flatMap(({ route }) => busyHops.avoidedIn(payment, route));
         if (directions.length === 0) return found;

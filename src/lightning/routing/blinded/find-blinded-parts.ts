@@ -6,13 +6,15 @@ import type { NoRoute } from '../no-route.ts';
 import { findParts, type FoundParts } from '../parts/find-parts.ts';
 import type { ExcludedDirection, RouteRequest } from '../route-request.ts';
 import type { PathContext } from '../search/find-path.ts';
+import { SearchBudget } from '../search/search-budget.ts';
 import { edgeOfPath, pathOfEdge } from './blinded-tail.ts';
 
 /**
  * Finds the parts of a payment to blinded paths, as `findParts` does. A search leaves room in the onion for the longest
  * path. If that is too little for the way there, the shorter paths are tried without it.
  */
-export function findBlindedParts(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
+export function findBlindedParts(given: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
+  const context = { budget: new SearchBudget(), ...given };
   const result = preferringFreshPaths(context, request, maxParts);
   if (result.found || result.ruledOut.hop_limit === 0) return result;
   const { blindedPaths = [] } = request;
@@ -35,8 +37,12 @@ const MAX_FAILURES = 3;
 function preferringFreshPaths(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
   const { amountMsat, blindedPaths = [], reserved = [], exclude } = request;
   const before = exclude?.directions ?? [];
-  const without = (more: readonly ExcludedDirection[]): FoundParts | NoRoute =>
-    findParts(context, { ...request, exclude: { ...exclude, directions: [...before, ...more] } }, maxParts);
+  const without = (more: readonly ExcludedDirection[], isTrial: boolean): FoundParts | NoRoute =>
+    findParts(
+      { ...context, isTrial },
+      { ...request, exclude: { ...exclude, directions: [...before, ...more] } },
+      maxParts,
+    );
   const avoided = blindedPaths.flatMap(({ index, policy }): ExcludedDirection[] => {
     const edge = edgeOfPath(index);
     const isOfPath = (other: ExcludedDirection): boolean => other.shortChannelId === edge.shortChannelId;
@@ -45,16 +51,19 @@ function preferringFreshPaths(context: PathContext, request: RouteRequest, maxPa
     return roomMsat < amountMsat ? [{ ...edge, fromMsat: maxOf(roomMsat, 0n) + 1n }] : [];
   });
   const surcharged = surchargedEntries(context, request);
-  const best = (more: readonly ExcludedDirection[]): FoundParts | NoRoute => {
-    const result = surcharged.length > 0 ? without([...more, ...surcharged]) : undefined;
-    return result?.found === true ? result : without(more);
+  const best = (more: readonly ExcludedDirection[], isTrial: boolean): FoundParts | NoRoute => {
+    const result = surcharged.length > 0 ? without([...more, ...surcharged], true) : undefined;
+    return result?.found === true ? result : without(more, isTrial);
   };
   if (avoided.length > 0) {
-    const fresh = best(avoided);
+    const fresh = best(avoided, true);
     if (fresh.found) return fresh;
   }
   const givenUp = blindedPaths.filter(({ index }) => failuresOf(request, index) >= MAX_FAILURES);
-  return best(givenUp.map(({ index }) => edgeOfPath(index)));
+  return best(
+    givenUp.map(({ index }) => edgeOfPath(index)),
+    context.isTrial === true,
+  );
 }
 
 /**

@@ -6,7 +6,7 @@ import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { maxOf, sumOf, toMsat, toSatCeil, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import { pathOfEdge } from '../blinded/blinded-tail.ts';
-import type { Constraint, NoRoute, NoRouteReason } from '../no-route.ts';
+import { REASONS, type Constraint, type NoRoute, type NoRouteReason } from '../no-route.ts';
 import type { FoundParts } from '../parts/find-parts.ts';
 import { MAX_HOPS, MAX_HTLC_CLTV, MAX_PARTS, MAX_WEIGHT, type RouteRequest } from '../route-request.ts';
 import { withSearchGraph } from '../search/find-path.ts';
@@ -40,16 +40,23 @@ const OF_REQUEST: Readonly<Partial<Record<NoRouteReason, Diagnosis>>> = {
   },
   payee_features: { cause: 'the payee demands a feature that this node does not know' },
   onion_size: { cause: 'the data for the payee does not fit into the payment', advice: 'Send less data' },
+  search_exhausted: {
+    cause: REASONS.search_exhausted,
+    advice:
+      'Try higher limits on fees and time lock, another amount, or --avoid-node for a node with very many channels',
+  },
 };
 
-export function diagnose(trials: Trials, { reason }: NoRoute, retry?: Retry): Diagnosis {
+/** Returns undefined if the budget does not suffice to find the cause. */
+export function diagnose(trials: Trials, { reason }: NoRoute, retry?: Retry): Diagnosis | undefined {
   const ofRequest = OF_REQUEST[reason];
   if (ofRequest !== undefined) return ofRequest;
   // The payment's own parts use up funds, so the rest cannot tell what the whole amount needs.
   const isRest = retry?.hasPartsInFlight === true;
   const all = trials.obstacles().filter((each) => !isRest || (each !== 'funds' && each !== 'in_flight'));
   let found = trials.find(all);
-  if (found === undefined) return retry === undefined ? ofNetwork(trials, all, reason) : ofLastRoute(trials);
+  if (trials.hasGivenUp) return undefined;
+  if (found === undefined) return retry === undefined ? ofNetwork(trials, all) : ofLastRoute(trials);
   let needed = all;
   for (const obstacle of all) {
     const fewer = needed.filter((each) => each !== obstacle);
@@ -57,6 +64,7 @@ export function diagnose(trials: Trials, { reason }: NoRoute, retry?: Retry): Di
     const other = fewer.length === 0 ? undefined : trials.find(fewer);
     if (other !== undefined) [needed, found] = [fewer, other];
   }
+  if (trials.hasGivenUp) return undefined;
   const route = withLowestLimits(trials, needed, found);
   const findings = needed.map((obstacle) => ofObstacle(obstacle, { trials, needed, route, retry }));
   return {
@@ -178,12 +186,13 @@ function ofFunds(used: readonly ChannelStanding[], evidence: Evidence): Diagnosi
 }
 
 /** Explains a search that fails whatever the payer changes, apart from the amount. */
-function ofNetwork(trials: Trials, all: readonly Obstacle[], reason: NoRouteReason): Diagnosis {
+function ofNetwork(trials: Trials, all: readonly Obstacle[]): Diagnosis | undefined {
   if (trials.channels.length === 0)
     return { cause: 'this node has no channel to pay from', advice: 'Open a channel with `runnel open`' };
   const { context, request } = trials.without(all);
   const direct = canOpenTo(request) ? 'open a channel to the payee' : undefined;
   const blocked = withSearchGraph(context, request, findBlockedChannels);
+  if (context.budget?.isSpent === true) return undefined;
   if (blocked !== undefined && 'reason' in blocked && blocked.reason !== 'payee_unknown')
     return OF_REQUEST[blocked.reason] ?? ofExtreme(request, blocked.reason);
   if (blocked === undefined || 'reason' in blocked) {
@@ -203,10 +212,7 @@ function ofNetwork(trials: Trials, all: readonly Obstacle[], reason: NoRouteReas
   const largestMsat = trials.largestAmount([]) ?? trials.largestAmount(all.filter((each) => each !== 'funds'));
   const [first] = blocked;
   if (first === undefined) {
-    const cause =
-      reason === 'search_exhausted'
-        ? 'the search gave up before it had tried every path'
-        : `no path to the payee can carry this amount and its fees within ${request.maxHops ?? MAX_HOPS} hops and ${MAX_HTLC_CLTV} blocks`;
+    const cause = `no path to the payee can carry this amount and its fees within ${request.maxHops ?? MAX_HOPS} hops and ${MAX_HTLC_CLTV} blocks`;
     return { cause, advice: atMostOr(largestMsat, direct) };
   }
   const cause = blockedCause(blocked);

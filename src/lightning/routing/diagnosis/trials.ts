@@ -48,6 +48,8 @@ export class Trials {
   readonly request: RouteRequest;
   readonly maxParts: number;
   readonly channels: readonly ChannelStanding[];
+  /** True once a trial has given up. The failure of such a trial proves nothing. */
+  hasGivenUp = false;
   readonly #context: PathContext;
   readonly #search: Search;
 
@@ -139,7 +141,9 @@ export class Trials {
     maxParts = this.#partsWithout(lifted),
   ): FoundParts | NoRoute {
     const { context, request } = this.without(lifted);
-    return this.#search({ isTrial, ...context }, { ...request, ...changes }, maxParts);
+    const result = this.#search({ isTrial, ...context }, { ...request, ...changes }, maxParts);
+    this.hasGivenUp ||= !result.found && result.reason === 'search_exhausted';
+    return result;
   }
 }
 

@@ -13,6 +13,12 @@ import { MAYBE_SPLICED, POLICY_KNOWN, type GraphListener } from './graph-arrays.
 import { grown } from './typed-arrays.ts';
 
 /**
+ * Pricing an edge visits its whole ring of parallel edges, so a pair of nodes with more channels than this gets several
+ * rings. If their highest inbound fees differ, a payment through that pair may need another attempt.
+ */
+const MAX_RING = 16;
+
+/**
  * A search needs the usable edges of a node side by side in memory. This index copies them from the graph, and keeps
  * with each edge what the liquidity estimates know of it. The index follows the graph lazily, node by node: call
  * `refresh` before a search.
@@ -23,6 +29,8 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
   readonly workspace = new SearchWorkspace();
   readonly outOf = new AdjacencyLists();
   readonly into = new AdjacencyLists();
+  /** Those edges of `into` on which the node may give an inbound discount. */
+  readonly discounted = new AdjacencyLists();
   /** By edge of the graph: 0 if nothing is known of its liquidity, else one more than the index in `#known`. */
   knownAt = new Int32Array(0);
   /** The keys are the indices of nodes that failed. */
@@ -32,8 +40,10 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
   /** By node: the lowest base and the lowest rate among its inbound fees, neither above zero. */
   lowestInboundBase = new Int32Array(0);
   lowestInboundPpm = new Int32Array(0);
-  /** By edge: the next one in the ring of all edges from the same node to the same node. */
+  /** By edge: the next one in its ring of edges from the same node to the same node. */
   nextParallel = new Int32Array(0);
+  /** By edge: 0 if it has no inbound fee, and no parallel edge has a surcharge. */
+  mayCharge = new Int32Array(0);
   readonly #known: (LiquidityBounds | undefined)[] = [];
   readonly #freeKnown: number[] = [];
   readonly #changedNodes = new Set<number>();
@@ -51,6 +61,7 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     const { nodeSlots, channelSlots } = this.graph;
     this.outOf.resize(nodeSlots);
     this.into.resize(nodeSlots);
+    this.discounted.resize(nodeSlots);
     if (this.lowestInboundBase.length < nodeSlots) {
       this.lowestInboundBase = grown(this.lowestInboundBase, 2 * nodeSlots);
       this.lowestInboundPpm = grown(this.lowestInboundPpm, 2 * nodeSlots);
@@ -58,6 +69,7 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     if (this.knownAt.length < 2 * channelSlots) {
       this.knownAt = grown(this.knownAt, Math.max(2 * channelSlots, 2 * this.knownAt.length));
       this.nextParallel = grown(this.nextParallel, this.knownAt.length);
+      this.mayCharge = grown(this.mayCharge, this.knownAt.length);
     }
     for (const node of this.#changedNodes) this.#rebuildNode(node);
     this.#changedNodes.clear();
@@ -108,7 +120,7 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
   /** Reads the edges of a node from the graph and sorts them. */
   #rebuildNode(node: number): void {
     const { graph, liquidity } = this;
-    const { firstInto, nextInto, shortChannelId } = graph.arrays();
+    const { firstInto, nextInto, shortChannelId, inboundBase, inboundPpm } = graph.arrays();
     const into: number[] = [];
     for (let edge = firstInto[node] as number; edge !== -1; edge = nextInto[edge] as number) {
       into.push(edge);
@@ -121,6 +133,9 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     }
     this.#indexInboundFees(node, into);
     this.#fill(this.into, node, into, 1);
+    const hasDiscount = (edge: number): boolean =>
+      (inboundBase[edge ^ 1] as number) < 0 || (inboundPpm[edge ^ 1] as number) < 0;
+    this.#fill(this.discounted, node, into.filter(hasDiscount), 1);
     this.#fill(
       this.outOf,
       node,
@@ -134,20 +149,27 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
 
   #indexInboundFees(node: number, into: readonly number[]): void {
     const { ends, inboundBase, inboundPpm } = this.graph.arrays();
-    const { nextParallel } = this;
-    const firstFrom = new Map<number, number>();
+    const { nextParallel, mayCharge } = this;
+    const surcharged = new Set<number>();
+    const rings = new Map<number, { readonly first: number; size: number }>();
     let [baseMsat, proportionalMillionths, isCharging] = [0, 0, false];
     for (const edge of into) {
-      const first = firstFrom.get(ends[edge] as number) ?? edge;
-      firstFrom.set(ends[edge] as number, first);
+      const open = rings.get(ends[edge] as number);
+      const ring = open !== undefined && open.size < MAX_RING ? open : { first: edge, size: 0 };
+      rings.set(ends[edge] as number, ring);
+      ring.size++;
+      const { first } = ring;
       nextParallel[edge] = nextParallel[first] as number;
       nextParallel[first] = edge;
       const base = inboundBase[edge ^ 1] as number;
       const ppm = inboundPpm[edge ^ 1] as number;
+      mayCharge[edge] = Number(base !== 0 || ppm !== 0);
       isCharging ||= base !== 0 || ppm !== 0;
+      if (base > 0 || ppm > 0) surcharged.add(ends[edge] as number);
       baseMsat = Math.min(baseMsat, base);
       proportionalMillionths = Math.min(proportionalMillionths, ppm);
     }
+    if (surcharged.size > 0) for (const edge of into) if (surcharged.has(ends[edge] as number)) mayCharge[edge] = 1;
     this.lowestInboundBase[node] = baseMsat;
     this.lowestInboundPpm[node] = proportionalMillionths;
     if (isCharging) this.chargingNodes.add(node);

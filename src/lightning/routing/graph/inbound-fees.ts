@@ -1,7 +1,9 @@
 import { hasInboundFee, type InboundFee } from '../../../../protocols/gossip/inbound-fee.ts';
 import { inboundFeeMsat, leastInboundFeeMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
+import type { SearchBudget } from '../search/search-budget.ts';
 import type { Need } from '../search/search-limits.ts';
 import type { AdjacencyIndex } from './adjacency-index.ts';
+import type { AdjacencyLists } from './adjacency-lists.ts';
 import { POLICY_KNOWN, type GraphArrays } from './graph-arrays.ts';
 
 /** In `SearchGraph.nodeMask`: the node has an inbound fee on some channel. */
@@ -20,6 +22,7 @@ export class InboundFees {
   readonly #adjacency: AdjacencyIndex;
   readonly #arrays: GraphArrays;
   readonly #graphEdges: number;
+  readonly #budget: SearchBudget;
   /** We and the payee charge no inbound fee. */
   readonly #source: number;
   readonly #payee: number;
@@ -32,7 +35,8 @@ export class InboundFees {
   /** By node: the lowest base and rate, if the request brings a lower one than the graph has. */
   readonly #lowest = new Map<number, InboundFee>();
 
-  constructor(adjacency: AdjacencyIndex, source: number, payee: number) {
+  constructor(adjacency: AdjacencyIndex, source: number, payee: number, budget: SearchBudget) {
+    this.#budget = budget;
     this.#adjacency = adjacency;
     this.#arrays = adjacency.graph.arrays();
     this.#graphEdges = 2 * adjacency.graph.channelSlots;
@@ -53,6 +57,11 @@ export class InboundFees {
       this.#lowest.set(to, { baseMsat, proportionalMillionths: Math.min(rate, fee.proportionalMillionths) });
     }
     this.#mark(to);
+  }
+
+  /** These lists have all edges of the graph on which the node at their end may give a discount. */
+  get discounted(): AdjacencyLists {
+    return this.#firstOfRequest < this.#graphEdges ? this.#adjacency.into : this.#adjacency.discounted;
   }
 
   /** Gives an extra edge the fee and the parallel channels of the graph's edge for the same channel. */
@@ -77,10 +86,8 @@ export class InboundFees {
 
   /** Returns a lower bound on the edge's fee for HTLCs between `amount` and `ceiling`. */
   least(edge: number, amount: number, ceiling: number): number {
-    if (edge < this.#firstOfRequest && this.#adjacency.nextParallel[edge] === edge) {
-      const { inboundBase, inboundPpm } = this.#arrays;
-      return leastInboundFeeMsat(amount, ceiling, inboundBase[edge ^ 1] as number, inboundPpm[edge ^ 1] as number);
-    }
+    if (edge < this.#graphEdges && this.#firstOfRequest >= this.#graphEdges && this.#adjacency.mayCharge[edge] === 0)
+      return 0;
     const own = this.#twinOf(edge);
     let least = leastInboundFeeMsat(amount, ceiling, this.#baseOf(own), this.#rateOf(own));
     for (let other = this.#next(own); other !== own; other = this.#next(other))
@@ -95,6 +102,7 @@ export class InboundFees {
   }
 
   #mayCarry(edge: number, delivered: number, carried: number): boolean {
+    this.#budget.spend(1);
     const { policyFlags, channelUsable, htlcMinimum, htlcMaximum } = this.#arrays;
     if (policyFlags[edge] !== POLICY_KNOWN || channelUsable[edge >> 1] === 0) return false;
     // The maximum is compared without fees, so that an edge never gets cheaper because later hops cost more.

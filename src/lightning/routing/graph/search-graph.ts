@@ -4,8 +4,10 @@ import { HIDDEN_PAYEE, pathOfEdge } from '../blinded/blinded-tail.ts';
 import { penalized, type Estimate, type MissionControl } from '../liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import type { LocalChannel, RouteRequest } from '../route-request.ts';
+import { STEPS, type SearchBudget } from '../search/search-budget.ts';
 import type { SearchWorkspace } from '../search/search-workspace.ts';
 import type { AdjacencyIndex } from './adjacency-index.ts';
+import { EDGE, EDGE_FIELDS } from './adjacency-lists.ts';
 import type { ChannelGraph } from './channel-graph.ts';
 import { directionKeyOf, directionOf, opposite, type ChannelDirection } from './channel.ts';
 import { ExtraEdges, type ExtraEdge } from './extra-edges.ts';
@@ -45,6 +47,7 @@ export class SearchGraph {
   readonly edgeMask: Uint8Array;
   readonly nodeMask: Uint8Array;
   readonly inboundFees: InboundFees;
+  readonly budget: SearchBudget;
 
   readonly #extraNodes = new Map<NodeId, number>();
   readonly #extraNodeIds: NodeId[] = [];
@@ -60,8 +63,15 @@ export class SearchGraph {
   /** `without` has closed these extra edges for now. */
   readonly #closedExtras = new Set<number>();
 
-  constructor(adjacency: AdjacencyIndex, self: NodeId, localChannels: readonly LocalChannel[], request: RouteRequest) {
+  constructor(
+    adjacency: AdjacencyIndex,
+    self: NodeId,
+    localChannels: readonly LocalChannel[],
+    request: RouteRequest,
+    budget: SearchBudget,
+  ) {
     adjacency.refresh();
+    this.budget = budget;
     this.adjacency = adjacency;
     this.graph = adjacency.graph;
     this.arrays = adjacency.graph.arrays();
@@ -78,7 +88,7 @@ export class SearchGraph {
     // A circular payment begins at a node of its own, so that its path may end where it begins.
     this.source = request.payee === self ? this.#addNode('') : this.#resolve(self);
     this.payee = this.#resolve(request.blindedPaths === undefined ? request.payee : HIDDEN_PAYEE);
-    this.inboundFees = new InboundFees(adjacency, this.source, this.payee);
+    this.inboundFees = new InboundFees(adjacency, this.source, this.payee, budget);
     for (const override of request.policyOverrides ?? [])
       this.#setInboundFee(opposite(override), override.policy.inboundFee ?? NO_INBOUND_FEE);
     for (const { introduction } of request.blindedPaths ?? [])
@@ -94,6 +104,7 @@ export class SearchGraph {
     }
     for (const { amountMsat, ...edge } of request.reserved ?? []) this.#reserve(edge, clampMsat(amountMsat));
     this.clearLoads();
+    budget.spend(STEPS.overlay * (this.#extras.nextId - this.graphEdges + (request.exclude?.directions?.length ?? 0)));
   }
 
   /** Clears the marks in the workspace, for the next search graph. */
@@ -156,6 +167,18 @@ export class SearchGraph {
   /** All node indices are below this number. */
   get nodeSlots(): number {
     return this.graphNodes + this.#extraNodeIds.length;
+  }
+
+  /** Returns the extra edges and the graph's usable edges that lead into the node. Our own channels are extra edges. */
+  into(node: number): number[] {
+    const into = this.extraInto(node).map(({ id }) => id);
+    const { edges, begin, count } = this.adjacency.into;
+    for (let place = 0; node < this.graphNodes && place < (count[node] as number); place++) {
+      const edge = edges[((begin[node] as number) + place) * EDGE_FIELDS + EDGE] as number;
+      if (this.fromOf(edge) !== this.source) into.push(edge);
+    }
+    this.budget.spend(into.length);
+    return into;
   }
 
   /** Returns the extra edges that lead into the node. */

@@ -4,8 +4,16 @@ import type { SearchGraph } from '../graph/search-graph.ts';
 import { msatOf } from '../msat.ts';
 import { noRoute, type NoRoute } from '../no-route.ts';
 import type { RouteRequest } from '../route-request.ts';
-import { findCheapestPath } from '../search/cheapest-path.ts';
-import { foundRoute, startAtPayee, withSearchGraph, type FoundRoute, type PathContext } from '../search/find-path.ts';
+import { findCheapestPath, type PathResult } from '../search/cheapest-path.ts';
+import {
+  foundRoute,
+  orAnyPath,
+  SHARE_OF_CHEAPEST,
+  startAtPayee,
+  withSearchGraph,
+  type FoundRoute,
+  type PathContext,
+} from '../search/find-path.ts';
 import { isWithin, walkBack } from '../search/path.ts';
 import type { SearchLimits } from '../search/search-limits.ts';
 import { FEES_ALONE } from '../weights.ts';
@@ -29,34 +37,50 @@ export interface FoundParts {
  */
 export function findParts(context: PathContext, request: RouteRequest, maxParts: number): FoundParts | NoRoute {
   return withSearchGraph(context, request, (graph, limits): FoundParts | NoRoute => {
-    const start = startAtPayee(graph, limits);
-    const inOnePart = (edges: readonly number[] | undefined): FoundParts | undefined =>
-      edges && routesOf(graph, limits, request, [{ edges, amount: limits.amount }]);
-    const mayBeMany = maxParts > 1;
-    const first = findCheapestPath(
-      graph,
-      mayBeMany ? { ...limits, maxLabels: Math.min(limits.maxLabels, FEW_LABELS) } : limits,
-      start,
+    const cheapest = graph.budget.withShare(SHARE_OF_CHEAPEST, () => findCheapest(graph, limits, request, maxParts));
+    if ('found' in cheapest) return cheapest;
+    const { edges, exhausted, broken } = orAnyPath(graph, limits, cheapest);
+    return (
+      inOnePart(graph, limits, request, edges) ??
+      (exhausted === true
+        ? noRoute('search_exhausted', request)
+        : explainNoRoute(graph, limits, request, broken, context.isTrial))
     );
-    const whole = inOnePart(first.edges);
-    const split =
-      mayBeMany && mayPartsBeCheaper(graph, limits, first.edges)
-        ? planParts(graph, limits, request, maxParts, first.edges)
-        : undefined;
-    if (split !== undefined && whole !== undefined) {
-      const partsMsat = msatOf(Math.floor(limits.prices.ofPart(limits.amount) * (split.parts.length - 1)));
-      return split.costMsat + partsMsat < whole.costMsat ? split : whole;
-    }
-    if (split !== undefined || whole !== undefined) return (split ?? whole) as FoundParts;
-    // Parts do not help, so a single path is worth a longer search.
-    const last = mayBeMany && first.exhausted === true ? findCheapestPath(graph, limits, start) : first;
-    const found = inOnePart(last.edges);
-    if (found !== undefined) return found;
-    return last.exhausted === true
-      ? noRoute('search_exhausted', request)
-      : explainNoRoute(graph, limits, request, last.broken, context.isTrial);
   });
 }
+
+/** Returns the cheapest plan, or else the result of the last search for a single path. */
+function findCheapest(
+  graph: SearchGraph,
+  limits: SearchLimits,
+  request: RouteRequest,
+  maxParts: number,
+): FoundParts | PathResult {
+  const { budget } = graph;
+  const start = startAtPayee(graph, limits);
+  if (maxParts <= 1) return findCheapestPath(graph, limits, start);
+  const few = { ...limits, maxLabels: Math.min(limits.maxLabels, FEW_LABELS) };
+  const first = budget.withShare(1 / 3, () => findCheapestPath(graph, few, start));
+  const whole = inOnePart(graph, limits, request, first.edges);
+  const split = mayPartsBeCheaper(graph, limits, first.edges)
+    ? planParts(graph, limits, request, maxParts, first.edges)
+    : undefined;
+  if (split !== undefined && whole !== undefined) {
+    const partsMsat = msatOf(Math.floor(limits.prices.ofPart(limits.amount) * (split.parts.length - 1)));
+    return split.costMsat + partsMsat < whole.costMsat ? split : whole;
+  }
+  // If parts do not help, a single path is worth a longer search. With the budget spent, that search says so.
+  return (
+    split ?? whole ?? (first.exhausted === true || budget.isSpent ? findCheapestPath(graph, limits, start) : first)
+  );
+}
+
+const inOnePart = (
+  graph: SearchGraph,
+  limits: SearchLimits,
+  request: RouteRequest,
+  edges: readonly number[] | undefined,
+): FoundParts | undefined => edges && routesOf(graph, limits, request, [{ edges, amount: limits.amount }]);
 
 /** The search for a single path has this bound on labels if parts can do as well. */
 const FEW_LABELS = 1_000;

@@ -145,6 +145,7 @@ export function pricePathWithin(
   edges: readonly number[],
   amount: number,
 ): PricedPath | undefined {
+  if (edges.length > limits.maxHops) return undefined;
   const carried = pricePath(graph, { ...limits, amount }, edges, startOf(graph, limits, amount));
   return carried !== undefined && isWithin({ ...carried.walked, amount: 0 }, limits) ? carried : undefined;
 }

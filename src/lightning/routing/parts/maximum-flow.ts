@@ -1,6 +1,7 @@
 import { CAPACITY, EDGE, EDGE_FIELDS, OTHER } from '../graph/adjacency-lists.ts';
 import { EDGE_LOADED, type SearchGraph } from '../graph/search-graph.ts';
 import { UNREACHED, type BreadthFirstSearch } from '../search/breadth-first-search.ts';
+import { STEPS } from '../search/search-budget.ts';
 
 /** This much of a flow takes these edges from us to the payee. */
 export interface FlowPath {
@@ -29,7 +30,8 @@ export interface FlowRequest {
  * through all channels by what they announce, without fees and minima.
  *
  * The algorithm is that of Ford and Fulkerson with capacity scaling: wide paths come first, so some dozens of searches
- * are enough. Each search runs from both ends, and goes on where there is less to look at.
+ * are enough. Each search runs from both ends, and goes on where there is less to look at. If the budget is spent,
+ * the result is the flow that was found until then.
  */
 export function maximumFlow(graph: SearchGraph, { wanted, least, growth = 1 }: FlowRequest): Flow {
   const network = new ResidualNetwork(graph, growth);
@@ -93,6 +95,7 @@ class ResidualNetwork {
   }
 
   push(arc: Arc, amount: number): void {
+    this.#graph.budget.spend(2 * STEPS.node);
     const edge = arc >> 1;
     const flow = (this.#flow.get(edge) ?? 0) + ((arc & 1) === 0 ? amount : -amount);
     const [from, to] = [this.#graph.fromOf(edge), this.#graph.toOf(edge)];
@@ -109,13 +112,16 @@ class ResidualNetwork {
 
   /** Finds a short path on which each arc has room for at least `narrowest`. */
   augmentingPath(narrowest: number): Arc[] | undefined {
-    const { source, payee, nodeSlots } = this.#graph;
+    const { source, payee, nodeSlots, budget } = this.#graph;
+    if (budget.isSpent) return undefined;
+    budget.spend(nodeSlots >> 5);
     this.#fromSource.begin(source, nodeSlots);
     this.#fromPayee.begin(payee, nodeSlots);
     for (;;) {
       const isForward = this.#fromSource.waiting <= this.#fromPayee.waiting;
       const [own, other] = isForward ? [this.#fromSource, this.#fromPayee] : [this.#fromPayee, this.#fromSource];
-      if (own.waiting === 0) return undefined;
+      if (own.waiting === 0 || budget.isSpent) return undefined;
+      budget.spend(STEPS.node);
       const meeting = this.#expand(own, other, own.next(), isForward, narrowest);
       if (meeting !== undefined) return this.#pathThrough(meeting);
     }
@@ -136,6 +142,7 @@ class ResidualNetwork {
     const { adjacency, graphNodes, source, edgeMask } = graph;
     const { via } = own;
     const reach = (next: number, arc: Arc): boolean => {
+      graph.budget.spend(2);
       if (via[next] !== UNREACHED || this.residual(arc) < narrowest) return false;
       own.add(next, arc);
       return other.via[next] !== UNREACHED;
@@ -155,6 +162,7 @@ class ResidualNetwork {
     const { edges, begin, count } = isForward ? adjacency.outOf : adjacency.into;
     const first = (begin[node] as number) * EDGE_FIELDS;
     const end = first + (count[node] as number) * EDGE_FIELDS;
+    graph.budget.spend(count[node] as number);
     for (let at = first; at < end; at += EDGE_FIELDS) {
       const next = edges[at + OTHER] as number;
       if (via[next] !== UNREACHED || next === source || (edges[at + CAPACITY] as number) < narrowest) continue;
@@ -171,9 +179,10 @@ class ResidualNetwork {
     const path: Arc[] = [];
     for (let node = meeting; node !== source;) {
       const arc = this.#fromSource.via[node] as number;
-      path.unshift(arc);
+      path.push(arc);
       node = this.#endOf(arc, 'from');
     }
+    path.reverse();
     for (let node = meeting; node !== payee;) {
       const arc = this.#fromPayee.via[node] as number;
       path.push(arc);
@@ -200,13 +209,13 @@ class ResidualNetwork {
         const into = [...this.#into.at(node)];
         if (into.length === 0) return paths;
         const widest = into.reduce((a, b) => ((this.#flow.get(b) ?? 0) > (this.#flow.get(a) ?? 0) ? b : a));
-        edges.unshift(widest);
+        edges.push(widest);
         node = this.#graph.fromOf(widest);
       }
       const amount = Math.min(...edges.map((edge) => this.#flow.get(edge) ?? 0));
       for (const edge of edges) this.push(2 * edge, -amount);
       // A circle in the flow carries nothing to the payee, so it is only removed.
-      if (node === source) paths.push({ edges, amount });
+      if (node === source) paths.push({ edges: edges.reverse(), amount });
     }
   }
 

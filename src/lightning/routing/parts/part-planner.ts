@@ -61,7 +61,7 @@ export class PartPlanner {
   plan(known: readonly (readonly number[])[]): Part[] | undefined {
     if (this.#unit === 0) return undefined;
     try {
-      const allocation = this.#bestAllocation(known);
+      const allocation = this.#graph.budget.withShare(2 / 3, () => this.#bestAllocation(known));
       return this.#isWhole(allocation)
         ? this.#splitIntoHtlcs(this.#withFewerPaths(allocation).parts)
         : this.#planByMaximumFlow();
@@ -117,7 +117,7 @@ export class PartPlanner {
 
   /** Finds the path on which one more unit costs least, given all others, if that is less than `atMost`. */
   #findPath(atMost: number): readonly number[] | undefined {
-    if (atMost <= 0) return undefined;
+    if (atMost <= 0 || this.#graph.budget.isSpent) return undefined;
     const { workspace, payee } = this.#graph;
     const { prices, maxAmount, maxCltvDelta } = this.#limits;
     for (let left = SLOW_PATHS; left > 0; left--) {

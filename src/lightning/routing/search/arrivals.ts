@@ -4,6 +4,10 @@ import { grown } from '../graph/typed-arrays.ts';
 export const openFee = (one: number, other: number): number => (one + other > 0 ? one + other : 0);
 
 const INITIAL = 256;
+/** The search looks at all of a node's edges for each arrival, and a crafted node could have an arrival for each edge. */
+const MAX_PER_NODE = 16;
+
+const [WAITING, TAKEN, DROPPED] = [0, 1, 2];
 
 /**
  * An arrival is one way in which a distance search reaches a node that gives inbound discounts. The fee of such a node
@@ -26,10 +30,12 @@ export class Arrivals {
   /** The search came over `edge` from the state `parent`. */
   edge = new Int32Array(INITIAL);
   parent = new Int32Array(INITIAL);
-  dominated = new Uint8Array(INITIAL);
+  #status = new Uint8Array(INITIAL);
   /** A msat of fee adds this to a distance. */
   #weight = 1;
   #count = 0;
+  /** This many arrivals were compared. Whoever counts that work resets it. */
+  comparisons = 0;
 
   begin(nodeSlots: number, weight: number): void {
     for (let arrival = 0; arrival < this.#count; arrival++) this.firstOf[this.node[arrival] as number] = -1;
@@ -46,24 +52,43 @@ export class Arrivals {
   /** Returns the node's arrival with the least `lengthWith`, or -1 if it has none. */
   best(node: number, open: number): number {
     let best = this.firstOf[node] as number;
-    for (let other = best; other !== -1; other = this.next[other] as number)
-      if (this.lengthWith(other, open) < this.lengthWith(best, open)) best = other;
+    let least = Infinity;
+    for (let other = best; other !== -1; other = this.next[other] as number) {
+      this.comparisons++;
+      const length = this.lengthWith(other, open);
+      if (length >= least) continue;
+      best = other;
+      least = length;
+    }
     return best;
   }
 
-  /** Returns the new arrival, or -1 if another one is as good. Drops those that the new one beats. */
+  /** Marks an arrival as looked at. Returns false if it was dropped. */
+  take(arrival: number): boolean {
+    if (this.#status[arrival] === DROPPED) return false;
+    this.#status[arrival] = TAKEN;
+    return true;
+  }
+
+  /** Returns the new arrival, or -1 if another one is as good or the node has too many. Drops those that it beats. */
   add(node: number, key: number, open: number, edge: number, parent: number): number {
     let previous = -1;
+    let kept = 0;
     for (let other = this.firstOf[node] as number; other !== -1; other = this.next[other] as number) {
+      this.comparisons++;
       const farther = key - (this.key[other] as number);
       const saved = this.#weight * ((this.open[other] as number) - open);
       if (farther >= 0 && farther >= saved) return -1;
-      if (farther <= 0 && farther <= saved) {
-        this.dominated[other] = 1;
+      if (farther <= 0 && farther <= saved && this.#status[other] === WAITING) {
+        this.#status[other] = DROPPED;
         if (previous === -1) this.firstOf[node] = this.next[other] as number;
         else this.next[previous] = this.next[other] as number;
-      } else previous = other;
+      } else {
+        previous = other;
+        kept++;
+      }
     }
+    if (kept === MAX_PER_NODE) return -1;
     const arrival = this.#count++;
     if (arrival === this.node.length) this.#grow();
     this.node[arrival] = node;
@@ -71,7 +96,7 @@ export class Arrivals {
     this.open[arrival] = open;
     this.edge[arrival] = edge;
     this.parent[arrival] = parent;
-    this.dominated[arrival] = 0;
+    this.#status[arrival] = WAITING;
     this.next[arrival] = this.firstOf[node] as number;
     this.firstOf[node] = arrival;
     return arrival;
@@ -85,6 +110,6 @@ export class Arrivals {
     this.open = grown(this.open, size);
     this.edge = grown(this.edge, size);
     this.parent = grown(this.parent, size);
-    this.dominated = grown(this.dominated, size);
+    this.#status = grown(this.#status, size);
   }
 }

@@ -1,10 +1,20 @@
 import { NODE_DISCOUNTS } from '../graph/inbound-fees.ts';
 import type { SearchGraph } from '../graph/search-graph.ts';
 import { FEES_ALONE, type Prices } from '../weights.ts';
-import type { DistanceRequest, DistanceSearch } from './distance-search.ts';
+import type { DistanceRequest, DistanceSearch, ShortestWay } from './distance-search.ts';
 import { ExactSearch, MAX_TRACKED, type LowerBounds } from './exact-search.ts';
+import { splitAtLoop, withoutLoops } from './loops.ts';
 import type { ParetoLabels } from './pareto-labels.ts';
-import { costOf, hasLoop, isWithin, pricePath, refusingEdge, type PricedPath, type WalkedPath } from './path.ts';
+import {
+  costOf,
+  hasLoop,
+  isWithin,
+  pricePath,
+  refusingEdge,
+  stepOver,
+  type PricedPath,
+  type WalkedPath,
+} from './path.ts';
 import type { BrokenLimits, SearchLimits, SearchStart } from './search-limits.ts';
 import { findSurcharge } from './surcharge.ts';
 
@@ -19,10 +29,15 @@ export interface PathResult {
 }
 
 /**
- * Finds the cheapest path from us to the node where the search starts. If the search meets its bound, the result is the
- * cheapest path that it found until then.
+ * Finds the cheapest path from us to the node where the search starts. If the search meets its bound on labels or spends the
+ * budget, the result is the cheapest path that it found until then.
  */
 export function findCheapestPath(graph: SearchGraph, limits: SearchLimits, start: SearchStart): PathResult {
+  const found = graph.budget.isSpent ? {} : search(graph, limits, start);
+  return found.edges === undefined && graph.budget.isSpent ? { exhausted: true } : found;
+}
+
+function search(graph: SearchGraph, limits: SearchLimits, start: SearchStart): PathResult {
   const { cost } = graph.workspace.distances;
   const request: DistanceRequest = {
     measure: 'cost',
@@ -36,38 +51,65 @@ export function findCheapestPath(graph: SearchGraph, limits: SearchLimits, start
   const known = carryingPath(graph, limits, request, start, shortest.edges);
   if (known === undefined) return searchPastTightChannels(graph, limits, request, start);
   if (!isWithin(known.walked, limits)) return searchWithinLimits(graph, limits, start, known.walked);
-  return improvedPath(graph, limits, start, request, known, shortest.length);
+  return improvedPath({ graph, limits, start }, request, known, shortest, MAX_SPLITS);
 }
 
-/** Returns the cheapest path, given one within the limits and the length of the last search for `request`. */
+/** A search is split at a loop at most this many times in a row. Further loops are left to the exact search. */
+const MAX_SPLITS = 4;
+
+interface Problem {
+  readonly graph: SearchGraph;
+  readonly limits: SearchLimits;
+  readonly start: SearchStart;
+}
+
+/** Returns the cheapest path, given one within the limits and the result of the last search for `request`. */
 function improvedPath(
-  graph: SearchGraph,
-  limits: SearchLimits,
-  start: SearchStart,
+  problem: Problem,
   request: DistanceRequest,
-  known: PricedPath,
-  length: number,
-): PathResult {
-  const { cost } = graph.workspace.distances;
-  // All costs are integers, so paths whose costs differ by less than 1 cost the same.
+  given: PricedPath,
+  { way, length }: ShortestWay,
+  splits: number,
+): PricedPath {
+  const { graph, limits, start } = problem;
   const spent = costOf(start, limits);
-  if (known.cost - spent - length < 1) return known;
-  if (request.ceiling === undefined && isLoose(graph, limits, known)) {
-    const closer = { ceiling: limits.amount + known.cost, ...request };
-    const shortest = cost.runFromBothEnds(graph, closer);
-    const other = shortest && pricePath(graph, limits, shortest.edges, start);
-    const best = other !== undefined && other.cost < known.cost && isWithin(other.walked, limits) ? other : known;
-    return improvedPath(graph, limits, start, closer, best, shortest?.length ?? 0);
-  }
+  const known = way === given.edges ? given : cheaperOf(problem, given, withoutLoops(graph, way));
+  // All costs are integers, so paths whose costs differ by less than 1 cost the same.
+  if (known.cost - spent - length < 1 || graph.budget.isSpent) return known;
+  if (splits > 0 && hasLoop(graph, way))
+    return splitAtLoop(graph, request, way).reduce(
+      (best, closed) => graph.without(closed, [], () => searchBelow(problem, request, best, splits - 1)),
+      known,
+    );
+  if (request.ceiling === undefined && isLoose(graph, limits, known))
+    return searchBelow(problem, request, known, splits);
+  const { cost } = graph.workspace.distances;
   cost.widen(graph, request, known.cost - spent - 1);
   // Most often the limits do not matter. Then a node needs fewer labels.
   const bounds: LowerBounds = { kind: 'cost', cost, knownCost: known.cost };
-  const cheaper = searchExactly(graph, limits, start, bounds);
-  const path = cheaper.edges && pricePath(graph, limits, cheaper.edges, start);
-  if (path === undefined) return known;
-  return isWithin(path.walked, limits)
-    ? path
-    : orElse(searchExactly(graph, limits, start, { ...bounds, isLimited: true }), known);
+  const { edges } = searchExactly(graph, limits, start, bounds);
+  const best = cheaperOf(problem, known, edges);
+  return edges === undefined || best !== known
+    ? best
+    : cheaperOf(problem, known, searchExactly(graph, limits, start, { ...bounds, isLimited: true }).edges);
+}
+
+/** Searches anew, with the closer bounds that hold for paths which cost less than the known one. */
+function searchBelow(problem: Problem, request: DistanceRequest, known: PricedPath, splits: number): PricedPath {
+  const { graph, limits, start } = problem;
+  const ceiling = Math.min(limits.amount + known.cost, limits.maxAmount);
+  const closer = { ...request, ceiling, within: known.cost - costOf(start, limits), mayLoop: true };
+  const shortest = graph.workspace.distances.cost.runFromBothEnds(graph, closer);
+  return shortest === undefined ? known : improvedPath(problem, closer, known, shortest, splits);
+}
+
+function cheaperOf(
+  { graph, limits, start }: Problem,
+  known: PricedPath,
+  edges: readonly number[] | undefined,
+): PricedPath {
+  const other = edges && pricePath(graph, limits, edges, start);
+  return other !== undefined && other.cost < known.cost && isWithin(other.walked, limits) ? other : known;
 }
 
 /**
@@ -115,8 +157,8 @@ function carryingPath(
 
 /**
  * Finds a path where detours do not help, because very many channels are too small for the fees: many take a round
- * amount at most. The exact search then goes by cost alone, and by fees alone if that is too much for it. By fees alone
- * a node without discounts needs only one label. So a path is found wherever one carries the amount within the fee limit.
+ * amount at most. The exact search then goes by fees alone, so that a node without discounts needs only one label. That
+ * finds a path wherever one carries the amount within the fee limit, and the search by cost has only to beat it.
  */
 function searchPastTightChannels(
   graph: SearchGraph,
@@ -125,16 +167,52 @@ function searchPastTightChannels(
   start: SearchStart,
 ): PathResult {
   const { cost } = graph.workspace.distances;
-  const searchBy = (prices: Prices, maxLabels: number): PathResult => {
+  const searchBy = (prices: Prices, maxLabels: number, knownCost: number): PathResult => {
     cost.runForward(graph, { ...request, prices, everywhere: true });
-    return searchExactly(graph, { ...limits, prices, maxLabels }, start, { kind: 'cost', cost, knownCost: Infinity });
+    return searchExactly(graph, { ...limits, prices, maxLabels }, start, { kind: 'cost', cost, knownCost });
   };
-  const cheapest = searchBy(limits.prices, limits.maxLabels);
-  const found = cheapest.exhausted === true ? searchBy(FEES_ALONE, Infinity) : cheapest;
-  const path = found.edges && pricePath(graph, limits, found.edges, start);
-  if (path === undefined || isWithin(path.walked, limits)) return path ?? found;
-  return searchWithinLimits(graph, limits, start, path.walked);
+  const byFees = searchBy(FEES_ALONE, Infinity, Infinity);
+  const known = byFees.edges && pricePath(graph, limits, byFees.edges, start);
+  if (known === undefined) return byFees;
+  const { edges } = searchBy(limits.prices, limits.maxLabels, known.cost);
+  const path = (edges && pricePath(graph, limits, edges, start)) ?? known;
+  if (isWithin(path.walked, limits)) return path;
+  const limited = searchWithinLimits(graph, limits, start, path.walked);
+  return isWithin(known.walked, limits) ? cheaperOf({ graph, limits, start }, known, limited.edges) : limited;
 }
+
+/** Returns the limit that every path breaks, if the path `broken` breaks such a limit. It is quicker than a search. */
+function unreachableLimit(
+  graph: SearchGraph,
+  limits: SearchLimits,
+  start: SearchStart,
+  broken: WalkedPath,
+): BrokenLimits | undefined {
+  const { maxAmount, maxCltvDelta, maxHops, prices } = limits;
+  const checks = [
+    ['fee_limit', 'fee', 'amount', maxAmount],
+    ['cltv_limit', 'blocks', 'cltv', maxCltvDelta],
+    ['hop_limit', 'hops', 'hops', maxHops],
+  ] as const;
+  for (const [limit, measure, field, max] of checks) {
+    if (broken[field] <= max) continue;
+    const request = {
+      measure,
+      amount: start.amount,
+      maxAmount,
+      prices,
+      target: start.node,
+      within: max - start[field] + 1,
+      mayLoop: true,
+    };
+    if (graph.workspace.distances[measure].runFromBothEnds(graph, request) !== undefined) continue;
+    const last = graph.into(start.node).filter((edge) => stepOver(graph, prices, edge, start) !== undefined);
+    return { htlc_minimum: NONE, fee_limit: NONE, cltv_limit: NONE, hop_limit: NONE, [limit]: new Set(last) };
+  }
+  return undefined;
+}
+
+const NONE: ReadonlySet<number> = new Set();
 
 /** Finds the cheapest path within the limits, if the cheapest path of all breaks one. */
 function searchWithinLimits(
@@ -144,6 +222,8 @@ function searchWithinLimits(
   broken: WalkedPath,
 ): PathResult {
   const { prices } = limits;
+  const unreachable = unreachableLimit(graph, limits, start, broken);
+  if (unreachable !== undefined) return { broken: unreachable };
   const found = findSurcharge(graph, limits, start, broken);
   if (found !== undefined) {
     const { path, surcharge, lowerBound } = found;
@@ -172,7 +252,9 @@ function searchWithinLimits(
   };
   const paths = Object.values(bounds)
     .map((distances) => distances.pathTo(start.node))
-    .flatMap((edges) => (hasLoop(graph, edges) ? [] : (pricePath(graph, limits, edges, start) ?? [])));
+    .flatMap((edges) =>
+      edges === undefined || hasLoop(graph, edges) ? [] : (pricePath(graph, limits, edges, start) ?? []),
+    );
   const [best] = paths.filter(({ walked }) => isWithin(walked, limits)).sort((a, b) => a.cost - b.cost);
   const path = searchExactly(graph, limits, start, {
     kind: 'limits',

@@ -24,6 +24,7 @@ import { forwardingFeeMsat } from '../msat.ts';
 import { isHopeless, type Prices } from '../weights.ts';
 import { Arrivals, openFee } from './arrivals.ts';
 import { MinHeap } from './min-heap.ts';
+import { SearchBudget, STEPS } from './search-budget.ts';
 
 /**
  * A search measures distances by one of these:
@@ -63,8 +64,8 @@ export type SearchDirection = 'forward' | 'backward';
 export interface Horizon {
   /** Paths longer than this are of no interest. */
   maxDistance: number;
-  /** Returns the least distance that the node can have from the other end of the search. */
-  lowerBound(node: number): number;
+  /** Returns the least distance that the node can have from the other end of the search. See `Arrivals.open`. */
+  lowerBound(node: number, open: number): number;
 }
 
 /**
@@ -73,6 +74,10 @@ export interface Horizon {
  *
  * Most nodes have one state, whose number is the node's. A node that gives inbound discounts has one state for each of
  * its `Arrivals` instead, numbered from the length of `distance` on.
+ *
+ * Going backward, such a node keeps its own state too, at the distance with its full fee. Its arrivals are nearer, since
+ * they leave open what a discount could waive, so they follow only the edges that have a discount. Otherwise nearly
+ * every hub would have all its edges looked at.
  */
 export class Dijkstra {
   readonly #isForward: boolean;
@@ -83,6 +88,7 @@ export class Dijkstra {
   #parent = new Int32Array(0);
   readonly #arrivals = new Arrivals();
   readonly #heap = new MinHeap();
+  #budget = new SearchBudget();
   #origin = 0;
   #goal = 0;
   /** A msat of fee adds this to a distance. */
@@ -99,7 +105,7 @@ export class Dijkstra {
   }
 
   /** Begins a search from `origin`. The caller expands that node first. */
-  reset({ nodeSlots }: SearchGraph, metric: Metric, origin: number, goal: number): void {
+  reset({ nodeSlots, budget }: SearchGraph, metric: Metric, origin: number, goal: number): void {
     const { measure, surcharge, ignoresDiscounts = false } = metric;
     if (this.distance.length < nodeSlots) {
       this.distance = new Float64Array(nodeSlots);
@@ -108,6 +114,8 @@ export class Dijkstra {
     }
     this.distance.fill(Infinity, 0, nodeSlots);
     this.distance[origin] = measure === 'bottleneck' ? -Infinity : 0;
+    this.#budget = budget;
+    budget.spend(nodeSlots >> 5);
     this.#heap.clear();
     this.#origin = origin;
     this.#goal = goal;
@@ -148,7 +156,9 @@ export class Dijkstra {
   distanceAt(node: number, open: number): number {
     const distance = this.distance[node] as number;
     if (distance === Infinity || this.#arrivals.firstOf[node] === -1) return distance;
-    return this.#arrivals.lengthWith(this.#arrivals.best(node, open), open);
+    const best = this.#arrivals.best(node, open);
+    this.#countComparisons();
+    return this.#arrivals.lengthWith(best, open);
   }
 
   /** Returns the least `distanceAt` that the node can have. */
@@ -168,16 +178,14 @@ export class Dijkstra {
     return edges;
   }
 
-  /** Returns the nearest state that was not looked at, or -1 if all were. */
+  /** Returns the nearest state that was not looked at, or -1 if all were or the budget is spent. */
   next(): number {
     const { distance } = this;
+    if (this.#budget.isSpent) this.#heap.clear();
     for (let state = this.#heap.pop(); state !== -1; state = this.#heap.pop()) {
+      this.#budget.spend(STEPS.node);
       const key = this.#heap.poppedKey;
-      if (
-        state < distance.length
-          ? key > (distance[state] as number)
-          : this.#arrivals.dominated[state - distance.length] === 1
-      )
+      if (state < distance.length ? key > (distance[state] as number) : !this.#arrivals.take(state - distance.length))
         continue;
       this.radius = key;
       return state;
@@ -212,9 +220,11 @@ export class Dijkstra {
       arrays: { nodeUsable },
     } = graph;
     const isForward = this.#isForward;
-    const { edges, begin, count, only } = isForward ? adjacency.outOf : adjacency.into;
-    const { knownAt } = adjacency;
     const { distance } = this;
+    const all = isForward ? adjacency.outOf : adjacency.into;
+    const { edges, begin, count } = isForward || state < distance.length ? all : graph.inboundFees.discounted;
+    const { only } = all;
+    const { knownAt } = adjacency;
     const goal = this.#goal;
     const discounts = this.#discounts;
     const node = this.nodeOf(state);
@@ -225,7 +235,8 @@ export class Dijkstra {
     const isPriced = measure === 'cost' || measure === 'surcharged';
     const from = (begin[node] as number) * EDGE_FIELDS;
     const end = from + (count[node] as number) * EDGE_FIELDS;
-    for (let at = from; at < end; at += EDGE_FIELDS) {
+    let at = from;
+    for (; at < end; at += EDGE_FIELDS) {
       const most = edges[at + MOST] as number;
       // The edges that can carry most come first.
       if (most < amount) break;
@@ -247,6 +258,7 @@ export class Dijkstra {
         sent = least;
       }
       let reached = key;
+      let openThere = 0;
       if (measure === 'hops') reached += 1;
       else if (measure === 'bottleneck')
         reached = Math.max(key, -Math.min(most, (edges[at + CAPACITY] as number) - load));
@@ -260,6 +272,7 @@ export class Dijkstra {
             key + Math.max(fee - mostDiscount, 0) + (isPriced ? prices.ofLock(sent, edges[at + CLTV] as number) : 0);
           if (nearest >= before || nearest > horizon.maxDistance) continue;
           fee = this.#feeOver(graph, metric, state, edge, other, fee);
+          openThere = this.#open;
         }
         reached += fee;
         if (isPriced && reached < before) {
@@ -286,10 +299,11 @@ export class Dijkstra {
         }
       }
       if (reached >= before || reached > horizon.maxDistance) continue;
-      if (reached + horizon.lowerBound(other) > horizon.maxDistance) continue;
+      if (reached + horizon.lowerBound(other, openThere) > horizon.maxDistance) continue;
       if ((mask & discounts) !== 0 && other !== goal) this.#arrive(graph, metric, other, reached, edge, state);
       else this.#reach(other, reached, edge, state);
     }
+    this.#budget.spend((at - from) / EDGE_FIELDS);
   }
 
   #expandExtra(graph: SearchGraph, metric: Metric, state: number): void {
@@ -297,6 +311,7 @@ export class Dijkstra {
     const node = this.nodeOf(state);
     const key = this.keyOf(state);
     for (const edge of isForward ? graph.extraOutOf(node) : graph.extraInto(node)) {
+      this.#budget.spend(STEPS.pricing);
       const other = isForward ? edge.to : edge.from;
       const before = this.distance[other] as number;
       if (before <= key || !carries(graph, edge, metric)) continue;
@@ -316,6 +331,7 @@ export class Dijkstra {
    */
   #feeOver(graph: SearchGraph, metric: Metric, state: number, edge: number, other: number, outbound: number): number {
     this.#open = 0;
+    this.#budget.spend(1);
     if (graph.isBlinded(edge)) return outbound;
     const { amount, maxAmount, ceiling = maxAmount } = metric;
     const { inboundFees, nodeMask } = graph;
@@ -342,10 +358,19 @@ export class Dijkstra {
   #arrive(graph: SearchGraph, metric: Metric, node: number, key: number, edge: number, parent: number): void {
     const open = this.#open;
     const arrival = this.#arrivals.add(node, key, open, edge, parent);
+    this.#countComparisons();
     if (arrival === -1) return;
-    this.#heap.push(key, this.distance.length + arrival);
     const leastOpen = this.#isForward ? -graph.inboundFees.mostDiscount(node, metric.ceiling ?? metric.maxAmount) : 0;
-    this.distance[node] = Math.min(this.distance[node] as number, key + this.#feeWeight * (open - leastOpen));
+    const farthest = key + this.#feeWeight * (open - leastOpen);
+    if (this.#isForward || open > 0) this.#heap.push(key, this.distance.length + arrival);
+    if (farthest >= (this.distance[node] as number)) return;
+    if (this.#isForward) this.distance[node] = farthest;
+    else this.#reach(node, farthest, edge, parent);
+  }
+
+  #countComparisons(): void {
+    this.#budget.spend(1 + (this.#arrivals.comparisons >> 1));
+    this.#arrivals.comparisons = 0;
   }
 
   #hasArrivals({ nodeMask }: SearchGraph, node: number): boolean {

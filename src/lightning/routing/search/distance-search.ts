@@ -9,6 +9,16 @@ export interface DistanceRequest extends Metric {
   readonly everywhere?: boolean;
   /** `runFromBothEnds` looks only for a path shorter than this. */
   readonly within?: number;
+  /** True if `runFromBothEnds` need not find a path without a loop. */
+  readonly mayLoop?: boolean;
+}
+
+export interface ShortestWay {
+  /** The edges from us to the target. They may loop to collect a discount. */
+  readonly way: readonly number[];
+  readonly length: number;
+  /** The same edges. If they loop and `mayLoop` is not set, the shortest path without discounts instead. */
+  readonly edges: readonly number[];
 }
 
 /**
@@ -50,14 +60,8 @@ export class DistanceSearch {
    * Finds only the shortest path to the target, or undefined if there is no path. It searches from both ends at once,
    * and always goes on where fewer nodes wait to be looked at. That takes a fraction of the time. Call `widen` before
    * you ask for distances.
-   *
-   * If the shortest way loops to collect a discount, `length` is that way's, and `edges` are the shortest path without
-   * discounts.
    */
-  runFromBothEnds(
-    graph: SearchGraph,
-    request: DistanceRequest,
-  ): { readonly edges: readonly number[]; readonly length: number } | undefined {
+  runFromBothEnds(graph: SearchGraph, request: DistanceRequest): ShortestWay | undefined {
     const { target, within = Infinity } = request;
     const { source } = graph;
     const forward = this.#begin(graph, request);
@@ -88,12 +92,13 @@ export class DistanceSearch {
       advance(own, isForward ? backward : forward, state, isForward ? target : source);
     }
     if (meeting === undefined) return undefined;
-    this.#widest = widened(shortest);
+    this.#widest = Math.min(widened(shortest), within);
     const edges = [...forward.edgesFrom(meeting[0]).reverse(), ...backward.edgesFrom(meeting[1])];
-    if (request.ignoresDiscounts === true || !hasLoop(graph, edges)) return { edges, length: shortest };
+    if (request.ignoresDiscounts === true || request.mayLoop === true || !hasLoop(graph, edges))
+      return { way: edges, edges, length: shortest };
     this.#withoutDiscounts ??= new DistanceSearch();
     const simple = this.#withoutDiscounts.runFromBothEnds(graph, { ...request, ignoresDiscounts: true });
-    return simple && { edges: simple.edges, length: shortest };
+    return simple && { way: edges, edges: simple.edges, length: shortest };
   }
 
   /**
@@ -103,7 +108,7 @@ export class DistanceSearch {
   widen(graph: SearchGraph, request: DistanceRequest, longest: number): void {
     const forward = this.#forward;
     const backward = this.#backward;
-    const horizon: Horizon = { maxDistance: longest, lowerBound: (node) => backward.lowerBound(node, -Infinity) };
+    const horizon: Horizon = { maxDistance: longest, lowerBound: (node, open) => backward.lowerBound(node, open) };
     if (longest > this.#widest) this.#begin(graph, request).expand(graph, request, graph.source, horizon);
     else this.#growBoth(graph, request, longest);
     for (let state = forward.next(); state !== -1; state = forward.next()) {
@@ -123,9 +128,9 @@ export class DistanceSearch {
     return this.#forward.lowerBound(node, open);
   }
 
-  /** Returns the edges of the way that was found, from us to the target. It may have a loop. */
-  pathTo(target: number): number[] {
-    return this.#forward.edgesFrom(target).reverse();
+  /** Returns the edges of the way that was found, from us to the target, if any. It may have a loop. */
+  pathTo(target: number): number[] | undefined {
+    return this.#forward.distance[target] === Infinity ? undefined : this.#forward.edgesFrom(target).reverse();
   }
 
   /** Goes on from both ends until no path up to `longest` is left between the two. */

@@ -7,6 +7,7 @@ import type { DistanceSearch } from './distance-search.ts';
 import type { MinHeap } from './min-heap.ts';
 import type { Dominance, ParetoLabels } from './pareto-labels.ts';
 import { neededOver, stepOver } from './path.ts';
+import { STEPS } from './search-budget.ts';
 import type { BrokenLimits, Need, SearchLimits, SearchStart } from './search-limits.ts';
 
 /** These searches show how far each node is from us at least, by the cost and by each of the limits. */
@@ -32,7 +33,7 @@ export type LowerBounds = { readonly knownCost: number } &
 export interface SearchOutcome {
   readonly labels: ParetoLabels;
   readonly best: number;
-  /** True if the search stopped at its bound on labels. */
+  /** True if the search stopped at its bound on labels, or because the budget is spent. */
   readonly exhausted: boolean;
   readonly broken: BrokenLimits;
   /** A cheaper path may exist, which a search would find that also tracks these nodes. */
@@ -93,9 +94,11 @@ export class ExactSearch {
     this.#delivered = start.delivered;
     const labels = this.#labels;
     this.#heap.push(0, labels.add(node, start, 0, risk, cltv, hops, -1, -1, this.#dominance));
+    const { budget } = this.#graph;
     let exhausted = false;
     for (let label = this.#heap.pop(); label !== -1; label = this.#heap.pop()) {
-      if (label === this.#best) break;
+      if (label === this.#best || budget.isSpent) break;
+      budget.spend(STEPS.node);
       if (labels.dominated[label] === 1) continue;
       if (labels.count > this.#limits.maxLabels) {
         exhausted = true;
@@ -105,7 +108,7 @@ export class ExactSearch {
     }
     const bestCost = this.#best === -1 ? Infinity : this.#costOf(this.#best);
     const toTrack = [...this.#loops].flatMap(([looped, cost]) => (cost < bestCost ? [looped] : []));
-    return { labels, best: this.#best, exhausted, broken: this.#broken, toTrack };
+    return { labels, best: this.#best, exhausted: exhausted || budget.isSpent, broken: this.#broken, toTrack };
   }
 
   get #dominance(): Dominance {
@@ -150,6 +153,7 @@ export class ExactSearch {
     const first = (begin[node] as number) * EDGE_FIELDS;
     const end = first + (count[node] as number) * EDGE_FIELDS;
     for (let at = first; at < end; at += EDGE_FIELDS) {
+      graph.budget.spend(2);
       // The edges that can carry most come first.
       if ((edges[at + MOST] as number) < amount) break;
       const from = edges[at + OTHER] as number;
@@ -172,6 +176,8 @@ export class ExactSearch {
 
   /** Adds a label for the node `from`, which sends over `edge` to the label's node. */
   #extend(label: number, need: Need, edge: number, from: number): void {
+    const { budget } = this.#graph;
+    if (budget.isSpent) return;
     const labels = this.#labels;
     const { maxAmount, maxCltvDelta, maxHops, prices } = this.#limits;
     const step = stepOver(this.#graph, prices, edge, need);
@@ -193,6 +199,7 @@ export class ExactSearch {
     }
     const bit = this.#tracked.indexOf(from);
     // At a node without discounts, the label of the earlier visit displaces that of a loop.
+    budget.spend(hops >> 2);
     const earlier = charged === 0 ? -1 : labels.onPath(label, from);
     if (earlier !== -1) {
       // Everything else grows along a loop, so only a lower outbound fee can make the loop worthwhile.
@@ -202,6 +209,8 @@ export class ExactSearch {
     }
     const passed = (labels.passed[label] as number) | (bit === -1 ? 0 : 1 << bit);
     const added = labels.add(from, step, passed, risk, cltv, hops, edge, label, this.#dominance);
+    budget.spend(STEPS.pricing + (labels.comparisons >> 1));
+    labels.comparisons = 0;
     if (added === -1) return;
     if (from === this.#graph.source && (this.#best === -1 || this.#costOf(added) < this.#costOf(this.#best))) {
       this.#best = added;
@@ -211,6 +220,7 @@ export class ExactSearch {
   }
 
   #breaks(limit: keyof BrokenLimits, edge: number): void {
+    this.#graph.budget.spend(STEPS.pricing);
     this.#broken[limit].add(edge);
   }
 

@@ -19,8 +19,10 @@ import {
 } from '../route-request.ts';
 import { applySteering } from '../steering.ts';
 import { DEFAULT_WEIGHTS, Prices, type Weights } from '../weights.ts';
-import { findCheapestPath } from './cheapest-path.ts';
+import { findAnyPath } from './any-path.ts';
+import { findCheapestPath, type PathResult } from './cheapest-path.ts';
 import { walkBack, type Step } from './path.ts';
+import { SearchBudget } from './search-budget.ts';
 import type { SearchLimits, SearchStart } from './search-limits.ts';
 
 /** A search reads these beside the request, and does not change them. */
@@ -32,6 +34,8 @@ export interface PathContext {
   readonly weights?: Weights;
   /** This many labels, of about 50 bytes each, bound the memory of a search (default `DEFAULT_MAX_LABELS`). */
   readonly maxLabels?: number;
+  /** All searches with this context share the budget. By default, each call has its own. */
+  readonly budget?: SearchBudget;
   /** True if nobody reads the evidence of a failed search, which takes longer to collect than the search. */
   readonly isTrial?: boolean;
 }
@@ -48,6 +52,8 @@ export interface FoundRoute {
 export type RouteResult = FoundRoute | NoRoute;
 
 const DEFAULT_MAX_LABELS = 20_000;
+/** The search for the cheapest route may spend this share of the budget. The rest is for `orAnyPath` and the evidence. */
+export const SHARE_OF_CHEAPEST = 3 / 4;
 
 /**
  * Finds the cheapest path from us to the payee.
@@ -64,10 +70,10 @@ const DEFAULT_MAX_LABELS = 20_000;
  * the best but for the fees on fees, and how far each node is from us at least. The exact search (`ExactSearch`) then
  * looks only at what may be cheaper than that path.
  *
- * **What is exact.** Within the bound on labels the result is the cheapest path that satisfies all limits, and "no
- * route" means that there is no such path. Past the bound, the result is the cheapest path that the search found until
- * then. It may not have found any, because the limits on time lock and hops rule out every path that it knew. The
- * answer is then `search_exhausted`. Three things are not exact: the limit on the onion's bytes, taken as one on hops
+ * **What is exact.** Within the bound on labels and the budget, the result is the cheapest path that satisfies all limits, and "no
+ * route" means that there is no such path. Past either, the result is the cheapest path that the search found until
+ * then, or else that of `findAnyPath`. If that finds none either, the answer is `search_exhausted`. Four things are not
+ * exact: the discounts of a node with too many `Arrivals`; the limit on the onion's bytes, taken as one on hops
  * (`maxHopsInOnion`); the choice of a path past an inbound fee with a positive base and a rate below -100 %, where a
  * larger amount can be cheaper to deliver than a smaller one; and whatever the graph does not know.
  *
@@ -75,12 +81,27 @@ const DEFAULT_MAX_LABELS = 20_000;
  */
 export function findPath(context: PathContext, request: RouteRequest): RouteResult {
   return withSearchGraph(context, request, (graph, limits) => {
-    const found = findCheapestPath(graph, limits, startAtPayee(graph, limits));
+    const found = findFirstPath(graph, limits);
     if (found.edges !== undefined) return foundRoute(graph, limits, request, found.edges);
     return found.exhausted
       ? noRoute('search_exhausted', request)
       : explainNoRoute(graph, limits, request, found.broken);
   });
+}
+
+function findFirstPath(graph: SearchGraph, limits: SearchLimits): PathResult {
+  const start = startAtPayee(graph, limits);
+  return orAnyPath(
+    graph,
+    limits,
+    graph.budget.withShare(SHARE_OF_CHEAPEST, () => findCheapestPath(graph, limits, start)),
+  );
+}
+
+/** Turns to `findAnyPath` if a search has given up without a path. */
+export function orAnyPath(graph: SearchGraph, limits: SearchLimits, found: PathResult): PathResult {
+  const edges = found.exhausted === true ? findAnyPath(graph, limits, startAtPayee(graph, limits)) : undefined;
+  return edges === undefined ? found : { edges };
 }
 
 /** Lays the request over the graph while `work` runs. A request that no search can satisfy is answered here. */
@@ -90,7 +111,7 @@ export function withSearchGraph<Result>(
   work: (graph: SearchGraph, limits: SearchLimits) => Result,
 ): Result | NoRoute {
   checkRouteRequest(request);
-  const { adjacency, self, localChannels } = context;
+  const { adjacency, self, localChannels, budget = new SearchBudget() } = context;
   const refuse = (reason: NoRoute['reason']): NoRoute => noRoute(reason, request);
 
   if (request.payee === self && request.circular !== true) return refuse('payee_is_self');
@@ -99,9 +120,10 @@ export function withSearchGraph<Result>(
   if (limits.finalCltvDelta > limits.maxCltvDelta) return refuse('expiry_limit');
   if (limits.maxHops === 0) return refuse('onion_size');
   if (limits.amount === MAX_AMOUNT_MSAT) return refuse('constrained');
+  if (budget.isSpent) return refuse('search_exhausted');
 
   const steered = request.steering ? applySteering(adjacency.graph, self, localChannels, request) : request;
-  const graph = new SearchGraph(adjacency, self, localChannels, steered);
+  const graph = new SearchGraph(adjacency, self, localChannels, steered, budget);
   try {
     const payeeKnown = graph.payee < graph.graphNodes;
     if (!payeeKnown && graph.extraInto(graph.payee).length === 0) return refuse('payee_unknown');
@@ -190,6 +212,9 @@ function endedAtIntroduction(route: Route, paths: readonly BlindedTail[]): Route
   return { blindedPath, ...route, hops: route.hops.slice(0, -1) };
 }
 
+/** One hard search among many must not use up the budget. */
+const SHARE_OF_DEVIATION = 1 / 16;
+
 /** The edges lead from us to the payee. */
 interface Candidate {
   readonly edges: readonly number[];
@@ -197,7 +222,7 @@ interface Candidate {
 }
 
 /**
- * Finds the `count` cheapest paths without a loop, the cheapest first, or fewer if there are no more. This is Yen's
+ * Finds the `count` cheapest paths without a loop, the cheapest first, or fewer if there are no more or the budget is spent. This is Yen's
  * algorithm, from the payee backwards. Each further path shares its end with a known one and leaves it at some node. So
  * the next path is the cheapest of those that do.
  *
@@ -205,7 +230,7 @@ interface Candidate {
  */
 export function findPaths(context: PathContext, request: RouteRequest, count: number): readonly FoundRoute[] | NoRoute {
   return withSearchGraph(context, request, (graph, limits) => {
-    const first = findCheapestPath(graph, limits, startAtPayee(graph, limits));
+    const first = findFirstPath(graph, limits);
     if (first.edges === undefined) {
       return first.exhausted === true
         ? noRoute('search_exhausted', request)
@@ -239,7 +264,7 @@ function deviations(graph: SearchGraph, limits: SearchLimits, paths: readonly Ca
     const { edges: head } = graph.without(
       taken.map(([edge]) => edge as number),
       tail.map((edge) => graph.toOf(edge)),
-      () => findCheapestPath(graph, limits, { node, ...start }),
+      () => graph.budget.withShare(SHARE_OF_DEVIATION, () => findCheapestPath(graph, limits, { node, ...start })),
     );
     return head === undefined ? [] : [withCost(graph, limits, [...head, ...tail])];
   });

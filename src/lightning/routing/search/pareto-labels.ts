@@ -25,6 +25,8 @@ export class ParetoLabels {
   next = new Int32Array(INITIAL);
   dominated = new Uint8Array(INITIAL);
   count = 0;
+  /** `add` has compared this many pairs of labels. Whoever counts that work resets it. */
+  comparisons = 0;
 
   /** Removes what an earlier search left, which is quicker than to make new arrays. */
   begin(nodeSlots: number): void {
@@ -58,6 +60,7 @@ export class ParetoLabels {
     const bounded = dominance === 'limited';
     let previous = -1;
     for (let other = this.firstOf[node] as number; other !== -1;) {
+      this.comparisons++;
       const next = this.next[other] as number;
       const otherAmount = this.amount[other] as number;
       const otherRisk = this.risk[other] as number;

@@ -3,6 +3,7 @@ import { NODE_DISCOUNTS, NODE_INBOUND_FEES } from '../graph/inbound-fees.ts';
 import { EDGE_LOADED, type SearchGraph } from '../graph/search-graph.ts';
 import { forwardingFeeMsat } from '../msat.ts';
 import { isHopeless, type Prices } from '../weights.ts';
+import { STEPS } from './search-budget.ts';
 import type { Need, SearchLimits, SearchStart } from './search-limits.ts';
 
 /** A step sends an amount on over one edge. It is also the `Need` of the node where the edge begins. */
@@ -24,6 +25,7 @@ export function neededOver(graph: SearchGraph, edge: number, need: Need): number
 
 /** Meets a need over an edge. Returns undefined if the edge, or the node where it begins, does not do that. */
 export function stepOver(graph: SearchGraph, prices: Prices, edge: number, need: Need): Step | undefined {
+  graph.budget.spend(STEPS.pricing);
   const { delivered } = need;
   const needed = neededOver(graph, edge, need);
   const from = graph.fromOf(edge);
@@ -134,12 +136,13 @@ export function walkBack(
   let { risk, cltv } = start;
   const steps: Step[] = [];
   for (let place = edges.length - 1; place >= 0; place--) {
-    const step = stepOver(graph, prices, edges[place] as number, steps[0] ?? start);
+    const step = stepOver(graph, prices, edges[place] as number, steps.at(-1) ?? start);
     if (step === undefined) return undefined;
-    steps.unshift(step);
+    steps.push(step);
     risk += step.risk;
     cltv += step.blocks;
   }
+  steps.reverse();
   const { amount, charged, delivered } = steps[0] ?? start;
   return { steps, amount, charged, delivered, risk, cltv, hops: start.hops + edges.length };
 }
@@ -186,6 +189,9 @@ export function refusingEdge(
 export const hasLoop = (graph: SearchGraph, edges: readonly number[]): boolean =>
   new Set(edges.map((edge) => graph.toOf(edge))).size < edges.length;
 
-export function isWithin({ amount, cltv, hops }: Omit<WalkedPath, 'steps'>, limits: SearchLimits): boolean {
+export function isWithin(
+  { amount, cltv, hops }: Pick<WalkedPath, 'amount' | 'cltv' | 'hops'>,
+  limits: SearchLimits,
+): boolean {
   return amount <= limits.maxAmount && cltv <= limits.maxCltvDelta && hops <= limits.maxHops;
 }

@@ -455,6 +455,7 @@ describe('no route', () => {
   it('is not claimed where the search met its bound first', () => {
     const graph = new ChannelGraph();
     connect(graph, 2n, 'bob', 'dave', policy({ feeBaseMsat: 10, cltvExpiryDelta: 40 }));
+    connect(graph, 3n, 'bob', 'dave', policy({ feeBaseMsat: 60_000, cltvExpiryDelta: 10 }));
     const request = {
       payee: nodeNamed('dave'),
       amountMsat: 100_000n,

@@ -2,13 +2,17 @@
 import { describe, expect, it } from 'vitest';
 import type { Route } from '../../../../../machines/payment/route.ts';
 import { localChannelsOf, pairsOf, type Pair } from '../../../../../scripts/bench/routing/graph-pairs.ts';
+import { addRows, mainnetRows } from '../../../../../scripts/bench/routing/graph-rows.ts';
+import { withInboundFees } from '../../../../../scripts/bench/routing/hard-cases.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
+import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
 import { MissionControl } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath, findPaths } from '../../../../../src/lightning/routing/search/find-path.ts';
+import { SearchBudget } from '../../../../../src/lightning/routing/search/search-budget.ts';
 import { mainnetGraph } from '../../../../harness/graph/mainnet.ts';
 
 const graph = mainnetGraph();
@@ -89,6 +93,26 @@ describe('on the graph of mainnet', () => {
       expect(found).toBeGreaterThan(10);
     },
   );
+
+  it('inbound fees on 9 % of the policies multiply the steps of small payments, which suffer most, by about three', () => {
+    const charging = new AdjacencyIndex(
+      addRows(new ChannelGraph(), withInboundFees(mainnetRows())),
+      adjacency.liquidity,
+    );
+    const pairs = [...somePairs('inbound fees', 80)];
+    const stepsOn = (index: AdjacencyIndex): number =>
+      pairs.reduce((steps, pair) => {
+        const budget = new SearchBudget();
+        const context = {
+          adjacency: index,
+          self: pair.payer,
+          localChannels: localChannelsOf(index.graph, pair.payer),
+          budget,
+        };
+        return findPath(context, requestOf(pair, 1_000_000n)).found ? steps + budget.spent : steps;
+      }, 0);
+    expect(stepsOn(charging)).toBeLessThan(3.3 * stepsOn(adjacency));
+  });
 
   it('the best of several paths come in their order, each another one, and each is accepted', () => {
     for (const pair of somePairs('several', 15)) {
