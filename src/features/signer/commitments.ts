@@ -97,9 +97,20 @@ export function preimage({ channels, store }: SignerContext, request: RequestOf<
  * Fulfills the incoming HTLCs that the node has not settled, if their channel is closing or their deadline has come.
  * The statechart then claims them on chain. Any earlier fulfillment would put an update into our next signature that
  * the node has not sent to the peer.
+ *
+ * `changed` comes from `ChannelTable.watch`. Without a new block, only such a channel or a new preimage can be due.
  */
-export function claimIncoming({ store, channels, driver, height }: SignerContext, isNewBlock: boolean): void {
-  for (const { channelIndex, id, paymentPreimage } of store.preimages()) {
+export function claimIncoming(
+  { store, channels, driver, height }: SignerContext,
+  changed: Set<number>,
+  isNewBlock: boolean,
+): void {
+  const indexes = isNewBlock
+    ? [...store.channelsWithPreimages()]
+    : [...new Set([...changed, ...store.withNewPreimages])];
+  changed.clear();
+  store.withNewPreimages.clear();
+  for (const { channelIndex, id, paymentPreimage } of indexes.flatMap((index) => store.preimagesOf(index))) {
     const channel = channels.get(channelIndex);
     const htlc = channel?.htlcs.get('received', id);
     if (channel === undefined || htlc?.state !== 'RCVD_ADD_ACK_REVOCATION') continue;

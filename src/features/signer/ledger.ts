@@ -58,6 +58,9 @@ export class Ledger {
   /** All that was charged to a limit or an approval since the start. `holdings.ts` compares two readings. */
   chargedMsat: Msat = 0n;
   readonly #options: LedgerOptions;
+  /** All channels that may be unready. The others were ready at `#readyHeight` or before, and have not changed since. */
+  #unchecked: Set<number> | undefined;
+  #readyHeight = 0;
 
   constructor(options: LedgerOptions) {
     this.#options = options;
@@ -149,13 +152,29 @@ export class Ledger {
    * number, so that unknown peers cannot keep the owner from opening channels. Call it in a turn.
    */
   admitConfirmed(): void {
-    const { channels, store } = this.#options;
-    for (const channel of channels.all()) {
+    const { store } = this.#options;
+    for (const channel of this.unreadyChannels()) {
       if (store.channel(channel.index)?.isAdmitted !== false || !this.#isDeep(channel)) continue;
       if (this.remaining('peer_channels') === 0n) return;
       store.usage.charge('peer_channels', 1n);
       store.updateChannel(channel.index, { isAdmitted: true });
     }
+  }
+
+  /** Returns the channels that cannot cover a forward yet, ordered by index. */
+  unreadyChannels(): LiveChannel[] {
+    const { channels, height } = this.#options;
+    const unchecked = (this.#unchecked ??= channels.watch());
+    if (height() < this.#readyHeight) this.reset();
+    this.#readyHeight = height();
+    for (const index of unchecked)
+      if (channels.get(index) === undefined || this.#isReady(index)) unchecked.delete(index);
+    return [...unchecked].sort((a, b) => a - b).flatMap((index) => channels.get(index) ?? []);
+  }
+
+  /** A reorg or a discarded turn can make a channel unready without changing it. */
+  reset(): void {
+    for (const { index } of this.#options.channels.all()) this.#unchecked?.add(index);
   }
 
   /** Lists the covered forwards, for which the wallet keeps its fee reserve. */

@@ -46,7 +46,10 @@ export class SignerStore {
   readonly #writes: TurnWrites;
   readonly #offers = new Map<string, Offer>();
   readonly #forwards = new Map<string, Offer>();
-  readonly #preimages = new Map<string, Preimage>();
+  /** By channel index, and then by HTLC id. */
+  readonly #preimages = new Map<number, Map<bigint, Preimage>>();
+  /** The channels that have got a preimage. `claimIncoming` empties this set. */
+  readonly withNewPreimages: Set<number> = new Set();
   readonly #channels = new Map<number, ChannelRecord | undefined>();
   firstIndex = 0;
   firstHeight: number | undefined;
@@ -160,29 +163,34 @@ export class SignerStore {
 
   /** Drops what is left of a channel that has ended. The ledger must have settled its offers. */
   forgetChannel(channelIndex: number): void {
-    for (const preimage of this.#preimages.values())
-      if (preimage.channelIndex === channelIndex) this.deletePreimage(preimage);
+    for (const preimage of this.preimagesOf(channelIndex)) this.deletePreimage(preimage);
     if (!this.#writes.has(`channel ${channelIndex}`)) this.#channels.delete(channelIndex);
   }
 
-  /** Returns the preimages of the incoming HTLCs whose channels have not been told to fulfill them. */
-  preimages(): Preimage[] {
-    return [...this.#preimages.values()];
+  channelsWithPreimages(): Iterable<number> {
+    return this.#preimages.keys();
+  }
+
+  /** Returns the preimages of the incoming HTLCs that the channel has not been told to fulfill. */
+  preimagesOf(channelIndex: number): Preimage[] {
+    return [...(this.#preimages.get(channelIndex)?.values() ?? [])];
   }
 
   hasPreimage(incoming: HtlcLocation): boolean {
-    return this.#preimages.has(htlcKey(incoming));
+    return this.#preimages.get(incoming.channelIndex)?.has(incoming.id) === true;
   }
 
   putPreimage(preimage: Preimage): void {
     const { channelIndex, id, paymentPreimage } = preimage;
-    this.#preimages.set(htlcKey(preimage), preimage);
+    this.#keepPreimage(preimage);
     const sql = 'INSERT OR REPLACE INTO signer_preimages VALUES (?, ?, ?)';
     this.#writes.run(`preimage ${htlcKey(preimage)}`, sql, channelIndex, id, paymentPreimage);
   }
 
   deletePreimage(incoming: HtlcLocation): void {
-    if (!this.#preimages.delete(htlcKey(incoming))) return;
+    const ofChannel = this.#preimages.get(incoming.channelIndex);
+    if (ofChannel?.delete(incoming.id) !== true) return;
+    if (ofChannel.size === 0) this.#preimages.delete(incoming.channelIndex);
     const sql = 'DELETE FROM signer_preimages WHERE channel_index = ? AND id = ?';
     this.#writes.run(`preimage ${htlcKey(incoming)}`, sql, incoming.channelIndex, incoming.id);
   }
@@ -229,9 +237,18 @@ export class SignerStore {
       });
     }
     for (const row of database.all<LocationRow & { preimage: Uint8Array }>('SELECT * FROM signer_preimages'))
-      this.#preimages.set(htlcKey(locationOf(row)), { ...locationOf(row), paymentPreimage: row.preimage });
+      this.#keepPreimage({ ...locationOf(row), paymentPreimage: row.preimage });
     this.usage.load();
     this.approvals.load();
+  }
+
+  #keepPreimage(preimage: Preimage): void {
+    const { channelIndex, id } = preimage;
+    this.#preimages.set(
+      channelIndex,
+      (this.#preimages.get(channelIndex) ?? new Map<bigint, Preimage>()).set(id, preimage),
+    );
+    this.withNewPreimages.add(channelIndex);
   }
 
   #keep(offer: Offer): void {

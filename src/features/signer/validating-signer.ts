@@ -297,8 +297,8 @@ export class ValidatingSigner {
   }
 
   status(): Status {
-    const { ledger, store, channels, policy, feerates, reserve } = this.context;
-    const { height, minCoverMsat, isReady } = ledger.terms;
+    const { ledger, store, policy, feerates, reserve } = this.context;
+    const { height, minCoverMsat } = ledger.terms;
     return {
       height,
       firstHeight: store.firstHeight ?? 0,
@@ -312,7 +312,7 @@ export class ValidatingSigner {
       maxFeeratePerKw: feerates.capPerKw,
       reserveFeeratePerKw: reserve.feeratePerKw,
       minCoverMsat,
-      unreadyChannels: [...channels.all()].flatMap(({ index }) => (isReady(index) ? [] : index)),
+      unreadyChannels: ledger.unreadyChannels().map(({ index }) => index),
       // The node watches the same wallet, and raises its own alarm about the fee reserve.
       alarms: this.alarms
         .list()
@@ -391,6 +391,7 @@ export class ValidatingSigner {
       (channelIndex, id) => ledger.upstreamExpiry({ channelIndex, id }),
       () => false,
     );
+    const changed = channels.watch();
     this.#dispatcher.start({
       channels,
       payments: {
@@ -398,12 +399,15 @@ export class ValidatingSigner {
         endTurn: (turn) => {
           driver.turn = turn;
           if (this.#hasNewBlock) ledger.admitConfirmed();
-          claimIncoming(this.context, this.#hasNewBlock);
+          claimIncoming(this.context, changed, this.#hasNewBlock);
           this.#hasNewBlock = false;
         },
         persist: () => store.persist(),
         committed: () => store.committed(),
-        reset: () => store.reset(),
+        reset: () => {
+          store.reset();
+          ledger.reset();
+        },
       },
       others: [this.feed],
       beforeReset: (error) => database.checkAfter(error, onFatal),
