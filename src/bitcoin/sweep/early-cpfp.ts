@@ -22,7 +22,7 @@ const MAX_PERCENT = 1n;
  */
 export function* attachEarlyCpfps(
   anchorJobs: readonly Job[],
-  { book, supply, logger }: Pick<SweepPlannerOptions, 'book' | 'supply' | 'logger'>,
+  { book, builder, supply, logger }: Pick<SweepPlannerOptions, 'book' | 'builder' | 'supply' | 'logger'>,
   build: (job: Job, feeratePerKw: number) => void,
 ): Steps {
   for (const job of anchorJobs.toSorted((a, b) => Number(b.urgencyBudgetSat - a.urgencyBudgetSat))) {
@@ -34,10 +34,11 @@ export function* attachEarlyCpfps(
     if (costSat(job, feeratePerKw) > budgetSat || parent.commitment.getId() !== parent.ownTxid) continue;
     if (supply?.hasSpareUtxo !== true) return;
     try {
-      yield build({ ...job, budgetSat }, feeratePerKw);
+      build({ ...job, budgetSat }, feeratePerKw);
     } catch (error) {
       if (error instanceof WalletError) return;
       if (!(error instanceof BudgetExceededError)) logger.error({ err: error }, 'could not build a CPFP transaction');
     }
+    yield* builder.steps();
   }
 }

@@ -1,5 +1,5 @@
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
-import type { Sat } from '../../../protocols/units.ts';
+import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { FeeEstimates } from './fee-policy.ts';
 import { byDeadline, isUrgent } from './grouping.ts';
 import { anchorJob, claimJob, type Job, type Moment } from './job.ts';
@@ -10,24 +10,28 @@ export interface Round extends Moment {
   readonly claims: ReadonlyMap<string, ChannelClaim>;
   /** The unconfirmed commitments. Each key is the outpoint of the anchor that we use to fee-bump the commitment. */
   readonly parents: ReadonlyMap<string, CommitmentBump>;
+  /** The keys of `parents`, by the txid of our own commitment. */
+  readonly anchors: ReadonlyMap<DisplayTxid, string>;
   /** The keys of `parents` whose CPFP transactions cannot pay the estimate: see `unaffordableAnchors`. */
   readonly unaffordable?: ReadonlySet<string> | undefined;
 }
 
 export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeEstimates): Round {
   const parents = new Map<string, CommitmentBump>();
+  const anchors = new Map<DisplayTxid, string>();
   const all = new Map<string, ChannelClaim>();
   for (const { channelIndex, bump, maxFeeSat } of bumps) {
     if (bump.anchor === undefined) continue;
     const key = outpointKey(bump.anchor.outpoint);
     parents.set(key, bump);
+    anchors.set(bump.ownTxid, key);
     all.set(key, { channelIndex, claim: { ...bump.anchor, deadline: bump.deadline }, maxFeeSat });
   }
   for (const each of claims) {
     const key = outpointKey(each.claim.outpoint);
     if (!all.has(key)) all.set(key, judged(each, height));
   }
-  return { height, estimates, claims: all, parents };
+  return { height, estimates, claims: all, parents, anchors };
 }
 
 /** Sets `isLastChance` if the claim closes a stream channel and the payer will soon be able to take a full refund. */

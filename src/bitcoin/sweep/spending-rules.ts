@@ -4,6 +4,7 @@
  */
 import { maxOf, minOf, sumOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { CHANGE_DUST_SAT } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Spending } from '../wallet/reserve-rule.ts';
@@ -95,7 +96,7 @@ export function toLeave(job: Job, feeratePerKw: number, feeSat: Sat, kept: KeptF
  * Returns the anchors of the urgent commitments that could not pay the estimate, even if no other sweep held a UTXO.
  * Their CPFP transactions pay less and will probably not confirm, so they must not keep UTXOs from claims that can.
  */
-export function unaffordableAnchors(wallet: SweepWallet, heldSat: HeldSat, round: Round): Set<string> {
+export function* unaffordableAnchors(wallet: SweepWallet, heldSat: HeldSat, round: Round): Steps<Set<string>> {
   const { claims, parents, height, estimates } = round;
   const urgent = [...claims].filter(([key, { claim }]) => parents.has(key) && isUrgent(claim.deadline, height));
   if (urgent.length === 0) return new Set();
@@ -112,7 +113,12 @@ export function unaffordableAnchors(wallet: SweepWallet, heldSat: HeldSat, round
     const { othersSat, ownSat } = toLeave(job, estimate, feeSat, keptFunds(enforcement, job.claims[0]?.channelIndex));
     return feeSat + othersSat + minOf(ownSat, fundsSat / 2n) > fundsSat;
   };
-  return new Set(urgent.flatMap(([key, anchor]) => (isUnaffordable(jobOf([anchor], round)) ? key : [])));
+  const keys = new Set<string>();
+  for (const [key, anchor] of urgent) {
+    if (isUnaffordable(jobOf([anchor], round))) keys.add(key);
+    yield;
+  }
+  return keys;
 }
 
 /**
@@ -122,17 +128,25 @@ export function unaffordableAnchors(wallet: SweepWallet, heldSat: HeldSat, round
  * Once we broadcast the sweep, its fee is no longer available to the urgent sweeps. RBF cannot recover that fee,
  * because any replacement must pay at least as much.
  */
-export function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
+export function mustWait(wallet: SweepWallet, job: Job, round: Round): boolean {
   if (!job.isFunded || job.deadline !== undefined) return false;
+  const stakeSat = urgentStakes.get(round) ?? urgentStakeSat(round);
+  urgentStakes.set(round, stakeSat);
+  return stakeSat > 0n && wallet.balance().confirmedSat < stakeSat;
+}
+
+/** Each sweep of a round asks for the same sum. */
+const urgentStakes = new WeakMap<Round, Sat>();
+
+function urgentStakeSat({ claims, parents, height }: Round): Sat {
   const stakes = [...claims].map(([key, { claim }]) => {
     const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
     // Count a claim only if its deadline is within `URGENT_BLOCKS` of the current height, in either direction.
-    // Otherwise a long-overdue claim could postpone the planned sweep `job` forever.
+    // Otherwise a long-overdue claim could postpone the other sweeps forever.
     if (Math.abs(left) > URGENT_BLOCKS) return 0n;
     return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
   });
-  const stakeSat = sumOf(stakes);
-  return stakeSat > 0n && wallet.balance().confirmedSat < stakeSat;
+  return sumOf(stakes);
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Sat } from '../../../protocols/units.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { dryRun, type Database } from '../../common/storage/database.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
@@ -17,6 +18,8 @@ const ENDED_BLOCKS = 6;
 
 /** Stores the sweeper's transactions in memory and on disk, and updates the wallet's records to match. */
 export class SweepBook {
+  /** Rises whenever a sweep takes or frees wallet UTXOs. */
+  version = 0;
   readonly #database: Database;
   readonly #store: SweepStore;
   readonly #wallet: SweepWallet | undefined;
@@ -146,6 +149,7 @@ export class SweepBook {
     if (sweep.claimed.length === 0) return this.drop(sweep);
     this.#wallet.abandonTransaction(sweep.txid);
     this.#suspended.add(sweep.txid);
+    this.version++;
   }
 
   /**
@@ -160,6 +164,7 @@ export class SweepBook {
           check();
           this.#wallet?.recordTransaction(sweep.transaction);
         });
+        this.version++;
         return this.#suspended.delete(sweep.txid);
       }
     } catch (error) {
@@ -179,10 +184,10 @@ export class SweepBook {
    * Reconciles the sweeps with the claims that exist at `height`. `isWanted` returns true if the claim with the given
    * `outpointKey` still exists.
    */
-  settle(isWanted: (key: string, sweep: Sweep) => boolean, height: number): void {
+  *settle(isWanted: (key: string, sweep: Sweep) => boolean, height: number): Steps {
     const sweeps = Array.from(this.#sweeps.values());
     for (const { claim } of this.#store.replacedInputs())
-      if (!this.#takers.has(claim)) this.#database.transaction(() => this.#store.removeReplacedInputs(claim));
+      if (!this.#takers.has(claim)) yield this.#database.transaction(() => this.#store.removeReplacedInputs(claim));
     for (const sweep of sweeps) {
       const wanted = sweep.claimed.filter(({ key }) => isWanted(key, sweep)).length;
       const isWhole = wanted === sweep.claimed.length;
@@ -207,6 +212,7 @@ export class SweepBook {
         // commitment. The funds then count as channel balance again, and must not also count as wallet balance.
         this.#wallet?.abandonUnlessSpent(sweep.txid);
       }
+      yield;
     }
   }
 
@@ -260,6 +266,7 @@ export class SweepBook {
   }
 
   #remember(sweep: Sweep): void {
+    this.version++;
     this.#sweeps.set(sweep.txid, sweep);
     for (const { key } of sweep.claimed) {
       this.#txidsByClaim.set(key, (this.#txidsByClaim.get(key) ?? new Set<string>()).add(sweep.txid));
@@ -268,6 +275,7 @@ export class SweepBook {
   }
 
   #forget(sweep: Sweep): void {
+    this.version++;
     this.#sweeps.delete(sweep.txid);
     this.#suspended.delete(sweep.txid);
     for (const { key } of sweep.claimed) {

@@ -16,6 +16,7 @@ import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { dustLimit, type Payment } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
@@ -45,14 +46,31 @@ export interface SweepBuilderOptions {
   /** Undefined in a watchtower. A tower pays fees from the claimed outputs, and sets `payoutScript` on every claim. */
   readonly wallet: SweepWallet | undefined;
   readonly sign: ClaimSigner;
-  readonly book?: Pick<SweepBook, 'heldSat'>;
+  readonly book?: Pick<SweepBook, 'heldSat' | 'version'>;
 }
+
+/** The wallet's UTXOs and their division among the channels, at one moment. Reading them visits every HTLC in flight. */
+interface Funds {
+  readonly bookVersion: number | undefined;
+  readonly replaced: Sweep | undefined;
+  /** Builds an unsigned transaction from these funds, or throws. */
+  readonly draft: (job: Job, feeratePerKw: number) => BuiltSweep;
+}
+
+/** Dividing the funds among this many channels takes about as long as an attempt to build a sweep. */
+const CHANNELS_PER_STEP = 32;
 
 /**
  * Builds and signs sweep transactions. Each sweep is built inside the same database transaction that stores the sweep.
  */
 export class SweepBuilder {
   readonly #options: SweepBuilderOptions;
+  /**
+   * The funds that did not suffice for the last attempt. A round may try many feerates for each of hundreds of sweeps, and
+   * these funds refuse most of them at little cost. They may be out of date, so no sweep is ever built from them.
+   */
+  #short: Funds | undefined;
+  #numSteps = 0;
 
   constructor(options: SweepBuilderOptions) {
     this.#options = options;
@@ -62,6 +80,16 @@ export class SweepBuilder {
     const { wallet } = this.#options;
     if (wallet === undefined) throw new TypeError('expected claims that need no wallet');
     return wallet;
+  }
+
+  /** Call this before each round and each manual fee bump, since the wallet may have more funds by then. */
+  begin(): void {
+    this.#short = undefined;
+  }
+
+  /** Yields in proportion to the work since the last call, so that a slice takes as long in a round of any size. */
+  *steps(): Steps {
+    for (this.#numSteps++; this.#numSteps > 0; this.#numSteps--) yield;
   }
 
   /**
@@ -75,10 +103,11 @@ export class SweepBuilder {
    */
   build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
-    const kept = job.isFunded ? this.#kept(job, replaced) : undefined;
-    const built = kept ? this.#avoiding(job, feeratePerKw, replaced, kept) : this.#paying(job, feeratePerKw, replaced);
-    if (built.feeSat > job.budgetSat) throw new BudgetExceededError(built.feeSat, job.budgetSat);
-    this.check(job, feeratePerKw, built, kept);
+    this.#numSteps++;
+    const built = job.isFunded
+      ? this.#fromWallet(job, feeratePerKw, replaced)
+      : withinBudget(job, this.#paying(job, feeratePerKw, replaced));
+    this.#numSteps += built.transaction.ins.length;
     const sighashes = inputSighashes(built.transaction);
     for (const [index, { channelIndex, claim }] of job.claims.entries()) {
       const sighash = claimSighash(built.transaction, index, claim, sighashes);
@@ -98,12 +127,47 @@ export class SweepBuilder {
     if (utxos.length === 0) return;
     // Count only the change from wallet UTXOs. The value of the claims does not belong to the wallet yet.
     const changeSat = sumOf(utxos.map((utxo) => this.#wallet.utxoSat(utxo))) - feeSat;
-    checkKeptFunds(this.#wallet, job, { utxos, changeSat, feeratePerKw }, feeSat, kept ?? this.#kept(job));
+    checkKeptFunds(
+      this.#wallet,
+      job,
+      { utxos, changeSat, feeratePerKw },
+      feeSat,
+      kept ?? this.#keptFunds(undefined)(job),
+    );
   }
 
-  #kept({ claims }: Job, replaced?: Sweep): KeptFunds {
+  #fromWallet(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
+    const short = this.#short;
+    if (short !== undefined && short.bookVersion === this.#options.book?.version && short.replaced === replaced)
+      short.draft(job, feeratePerKw);
+    this.#short = this.#funds(replaced);
+    const built = this.#short.draft(job, feeratePerKw);
+    this.#short = undefined;
+    return built;
+  }
+
+  #funds(replaced: Sweep | undefined): Funds {
+    const withUtxos = this.#wallet.snapshot();
+    const keptFor = withUtxos(() => this.#keptFunds(replaced));
+    const draft = (job: Job, feeratePerKw: number): BuiltSweep =>
+      withUtxos(() => {
+        const kept = keptFor(job);
+        const built = withinBudget(job, this.#avoiding(job, feeratePerKw, replaced, kept));
+        this.check(job, feeratePerKw, built, kept);
+        return built;
+      });
+    return { bookVersion: this.#options.book?.version, replaced, draft };
+  }
+
+  #keptFunds(replaced: Sweep | undefined): (job: Job) => KeptFunds {
     const heldSat = this.#options.book?.heldSat(replaced);
-    return keptFunds(this.#wallet.reserve.enforcement(heldSat), claims[0]?.channelIndex, heldSat);
+    const all = this.#wallet.reserve.enforcement(heldSat);
+    this.#numSteps += Math.floor((all?.shares.size ?? 0) / CHANNELS_PER_STEP);
+    let last: readonly [Job['claims'], KeptFunds] | undefined;
+    return ({ claims }) => {
+      if (last?.[0] !== claims) last = [claims, keptFunds(all, claims[0]?.channelIndex, heldSat)];
+      return last[1];
+    };
   }
 
   /** Builds a transaction that pays its fee from the claimed outputs, without wallet inputs. */
@@ -173,6 +237,11 @@ export class SweepBuilder {
     const message = `the fee needs ${funded.utxos.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }
+}
+
+function withinBudget({ budgetSat }: Job, built: BuiltSweep): BuiltSweep {
+  if (built.feeSat > budgetSat) throw new BudgetExceededError(built.feeSat, budgetSat);
+  return built;
 }
 
 const spentOutputOf = ({ claim }: ChannelClaim): Payment => ({

@@ -130,7 +130,7 @@ export class SweepPlanner {
    * commitment, and identifies the force close. `round` defaults to the sweeper's latest round.
    */
   anchorOf(txid: DisplayTxid, round = this.#round): string | undefined {
-    return [...(round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
+    return round?.anchors.get(txid);
   }
 
   /**
@@ -154,17 +154,19 @@ export class SweepPlanner {
    */
   *plan(request: SweepRequest, estimates: FeeEstimates): Steps {
     const requested = roundOf(request, estimates);
-    const { book, supply } = this.#options;
+    const { book, builder, supply } = this.#options;
     const { claims, parents, height } = requested;
+    builder.begin();
     this.#postponed = new Set();
     this.#shortages.clear();
     for (const key of this.#apart) if (!claims.has(key)) this.#apart.delete(key);
     this.#divideBroken(claims);
     this.suspects.begin(requested);
     this.#options.emptyCloses?.advanceTo(height);
-    book.settle((key, sweep) => isWanted(key, sweep, requested), height);
+    yield* book.settle((key, sweep) => isWanted(key, sweep, requested), height);
     if (book.split && this.suspects.review(book.split, this.rejectionOf(book.split.txid), false)) book.drop(book.split);
-    const round = (this.#round = { ...requested, unaffordable: supply?.unaffordableAnchors(requested) });
+    const unaffordable = supply && (yield* supply.unaffordableAnchors(requested));
+    const round = (this.#round = { ...requested, unaffordable });
     this.#since.begin(round);
     for (const { claimed, firstHeight } of book.active())
       for (const { key } of claimed) this.#since.note(key, firstHeight);
@@ -174,7 +176,11 @@ export class SweepPlanner {
     const last = new Set(
       sweeps.filter((each) => book.isSuspended(each) && !hasPriority(jobOfSweep(each, round), round)),
     );
-    for (const sweep of sweeps) if (!last.has(sweep)) yield this.#improve(sweep, round);
+    for (const sweep of sweeps) {
+      if (last.has(sweep)) continue;
+      this.#improve(sweep, round);
+      yield* builder.steps();
+    }
 
     const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
     const anchors = free.flatMap(([key, anchor]) => {
@@ -186,9 +192,13 @@ export class SweepPlanner {
     const sharing = new Set(jobs.filter((job) => job.isFunded && job.parent === undefined && hasPriority(job, round)));
     for (const job of jobs.sort((a, b) => byPriority(a, b, round))) {
       const isShared = sharing.delete(job) && sharing.size > 0;
-      yield this.#start(job, round, isShared ? supply?.fairFeerate(job, sharing.size + 1, round) : undefined);
+      this.#start(job, round, isShared ? supply?.fairFeerate(job, sharing.size + 1, round) : undefined);
+      yield* builder.steps();
     }
-    for (const sweep of last) yield this.#improve(sweep, round);
+    for (const sweep of last) {
+      this.#improve(sweep, round);
+      yield* builder.steps();
+    }
     const bump: BumpSweep = (sweep, perKw, extraSat) => this.#bumpSweep(sweep, perKw, extraSat, round);
     supply?.provide([...this.#shortages.values()], round, bump, this.suspects);
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
@@ -221,7 +231,8 @@ export class SweepPlanner {
 
   /** Plans a manual fee bump of `txid`. Returns the sweep job to build, and the existing sweep to replace, if any. */
   #raising(txid: DisplayTxid, feeratePerKw: number, round: Round) {
-    const { book } = this.#options;
+    const { book, builder } = this.#options;
+    builder.begin();
     const anchor = this.anchorOf(txid, round);
     const replaced = anchor === undefined ? book.active().find((sweep) => sweep.txid === txid) : book.takerOf(anchor);
     const keys = replaced?.claimed.map(({ key }) => key) ?? (anchor === undefined ? [] : [anchor]);

@@ -67,6 +67,8 @@ export interface SplitRequest {
   readonly minFeeSat: (weight: number) => Sat;
 }
 
+export type WithSnapshot = <Result>(work: () => Result) => Result;
+
 /**
  * The wallet methods that the sweeper uses. All are synchronous and run within the caller's open database transaction.
  * A sweep is therefore funded and recorded in one atomic step, in both the wallet and the sweeper. This makes it
@@ -96,6 +98,11 @@ export interface SweepWallet {
    * be dust.
    */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
+  /**
+   * Reads the UTXOs once. Work that the result runs sees those, and does not read the database for them. Use it only for as
+   * long as nothing changes them.
+   */
+  snapshot(): WithSnapshot;
   readonly reserve: Pick<
     ReserveRule,
     | 'utxos'

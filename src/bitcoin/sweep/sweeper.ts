@@ -6,7 +6,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import type { Logger } from '../../common/logging.ts';
-import { inSlices } from '../../common/runtime/slices.ts';
+import { inSlices, type Steps } from '../../common/runtime/slices.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { failsScript } from '../chain/errors.ts';
@@ -359,12 +359,13 @@ export class Sweeper {
    * was stopped.
    */
   async #offer({ height, bumps }: SweepRequest, estimates: FeeEstimates): Promise<boolean> {
-    const offers = this.#offers(bumps, height, estimates);
+    const offers = await inSlices(this.#offers(bumps, height, estimates), this.#schedule, this.#stopping.signal);
     this.#watchConfirmations(height);
     const names = new Set(offers.flatMap(({ transactions }) => transactions.map(({ name }) => name)));
     this.#broadcaster.keepOnly((name) => names.has(name));
     const { split } = this.#book;
-    if (split && !(await this.#broadcaster.offer([{ name: split.txid, ...split }], height))) return false;
+    if (split && (this.#isStopped || !(await this.#broadcaster.offer([{ name: split.txid, ...split }], height))))
+      return false;
     const rejectedSince = new Map<number, number>();
     for (const { channelIndex, transactions, isUrgent } of offers) {
       if (this.#isStopped || !(await this.#broadcaster.offer(transactions, height))) return false;
@@ -374,8 +375,8 @@ export class Sweeper {
         this.#alarm(rejection, channelIndex, height - sinceHeight, isUrgent);
       }
     }
-    const isClosing = (index: number): boolean => bumps.some(({ channelIndex }) => channelIndex === index);
-    this.#closeRejectedSince = new Map([...rejectedSince].filter(([index]) => isClosing(index)));
+    const closing = new Set(bumps.map(({ channelIndex }) => channelIndex));
+    this.#closeRejectedSince = new Map([...rejectedSince].filter(([index]) => closing.has(index)));
     return true;
   }
 
@@ -383,9 +384,10 @@ export class Sweeper {
    * Returns all unconfirmed transactions in order of creation. The order matters because an RBF attempt may have freed
    * a UTXO that a later transaction spends. The mempool must receive the RBF attempt first.
    */
-  #offers(bumps: readonly ChannelBump[], height: number, estimates: FeeEstimates): ToOffer[] {
+  *#offers(bumps: readonly ChannelBump[], height: number, estimates: FeeEstimates): Steps<ToOffer[]> {
     const children = new Set<string>();
-    const offers = bumps.map(({ channelIndex, bump }): ToOffer => {
+    const offers: ToOffer[] = [];
+    for (const { channelIndex, bump } of bumps) {
       const { commitment, isInMempool, anchor, deadline } = bump;
       const feeratePerKw = feerateOf(bump.feeSat, commitment.weight());
       const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
@@ -399,8 +401,9 @@ export class Sweeper {
         ...(isInMempool || isHeldBack ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
         ...(cpfp === undefined ? [] : [{ name: key, transaction: cpfp.transaction, feeratePerKw: cpfp.feeratePerKw }]),
       ];
-      return { channelIndex, transactions, isUrgent: isUrgent(deadline, height) };
-    });
+      offers.push({ channelIndex, transactions, isUrgent: isUrgent(deadline, height) });
+      yield;
+    }
     for (const sweep of this.#book.active()) {
       const [first] = sweep.claimed;
       if (children.has(sweep.txid) || first === undefined) continue;

@@ -1,5 +1,6 @@
 import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import type { Logger } from '../../common/logging.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { WalletError } from '../wallet/errors.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../wallet/fee-reserve.ts';
 import type { Outpoint } from '../wallet/records.ts';
@@ -244,8 +245,8 @@ export class UtxoSupply {
    * - If the split replaces a sweep, all wallet UTXOs of that sweep become free.
    * - If the UTXO is unconfirmed change, its transaction confirms along with the split, and so do all its change outputs.
    */
-  #freedSat({ utxo, holder }: Source): Sat {
-    const change = this.#options.wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
+  #freedSat({ utxo, holder }: Source, ownChange = this.#options.wallet.ownChange()): Sat {
+    const change = ownChange.filter(({ txid }) => txid === utxo.txid);
     return this.#heldSat(holder) + sumOf(change.map(({ amountSat }) => amountSat));
   }
 
@@ -287,7 +288,7 @@ export class UtxoSupply {
     return fairFeerate(this.#options.wallet, job, numClaims, round);
   }
 
-  unaffordableAnchors(round: Round): Set<string> {
+  unaffordableAnchors(round: Round): Steps<Set<string>> {
     return unaffordableAnchors(this.#options.wallet, this.#options.book.heldSat(), round);
   }
 
@@ -347,8 +348,10 @@ export class UtxoSupply {
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateInTime(job, round));
+    const ownChange = wallet.ownChange();
     const helps = (source: Source, keptSat = 0n): boolean =>
-      this.#freedSat(source) > maxOf(missingSat + keptSat, 0n) + maxOf(splitSat, source.holder?.feeSat ?? 0n);
+      this.#freedSat(source, ownChange) >
+      maxOf(missingSat + keptSat, 0n) + maxOf(splitSat, source.holder?.feeSat ?? 0n);
     const worstSat = (shares?.get(job.claims[0]?.channelIndex ?? -1)?.neededSat ?? 0n) / BigInt(FEERATE_MULTIPLE);
     const hasItsShare = this.#heldSat(own) >= maxOf(costSat(job, estimate), worstSat);
     const enforcement = wallet.reserve.enforcement(book.heldSat());
@@ -368,11 +371,11 @@ export class UtxoSupply {
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
       return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source, othersSat(holder))));
     });
-    const change = wallet
-      .ownChange()
-      .map((utxo) => sourceOf(utxo, undefined))
-      .filter((source) => helps(source));
-    return [...change, ...held].sort((a, b) => Number(wallet.utxoSat(b.utxo) - wallet.utxoSat(a.utxo)));
+    const change = ownChange.map((utxo) => sourceOf(utxo, undefined)).filter((source) => helps(source));
+    return [...change, ...held]
+      .map((source) => ({ source, amountSat: wallet.utxoSat(source.utxo) }))
+      .sort((a, b) => Number(b.amountSat - a.amountSat))
+      .map(({ source }) => source);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
+import type { WithSnapshot } from '../sweep/sweep-wallet.ts';
 import { outpointText, type Utxo, type Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance, WalletOptions } from './types.ts';
@@ -18,6 +19,7 @@ export class UtxoSet {
   readonly #store: WalletStore;
   readonly #contestedUtxos: () => readonly Outpoint[];
   readonly #sweepsOnly: () => readonly Outpoint[];
+  #snapshot: readonly Utxo[] | undefined;
 
   constructor(
     store: WalletStore,
@@ -29,7 +31,20 @@ export class UtxoSet {
   }
 
   all(): Utxo[] {
-    return this.#store.utxos();
+    return this.#snapshot?.slice() ?? this.#store.utxos();
+  }
+
+  /** See `SweepWallet.snapshot`. */
+  snapshot(): WithSnapshot {
+    const utxos = this.all();
+    return (work) => {
+      this.#snapshot = utxos;
+      try {
+        return work();
+      } finally {
+        this.#snapshot = undefined;
+      }
+    };
   }
 
   /** Returns the UTXOs that are confirmed, mature, and neither reserved nor frozen. */

@@ -5,7 +5,7 @@ import { atomically, dryRun, type Database } from '../../common/storage/database
 import type { BlockRef, ChainEvent } from '../chain/chain.ts';
 import { ColdAddresses, wasColdStorage } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
-import type { FundedInputs, FundsRequest, SplitRequest, SweepWallet } from '../sweep/sweep-wallet.ts';
+import type { FundedInputs, FundsRequest, SplitRequest, SweepWallet, WithSnapshot } from '../sweep/sweep-wallet.ts';
 import { AddressBook, type AddressType, type WalletAddress, type WalletDescriptor } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
@@ -418,6 +418,10 @@ export class Wallet implements SweepWallet {
   /** Runs calls of this wallet, and spares them reading the same UTXOs many times. `work` must open no transaction. */
   readingOnce<T>(work: () => T): T {
     return this.#store.readingOnce(work);
+  }
+
+  snapshot(): WithSnapshot {
+    return this.#utxoSet.snapshot();
   }
 
   addFunds(request: FundsRequest): FundedInputs {

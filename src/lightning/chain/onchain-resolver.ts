@@ -170,6 +170,8 @@ export class OnchainResolver {
   /** A sequence number for mempool queries, so that a late response cannot override the response to a newer query. */
   #polls = 0;
   #lastAnswered = 0;
+  /** The answer visits every HTLC in flight, so one request asks only once. */
+  #hasFeeReserve: boolean | undefined;
 
   constructor(options: OnchainResolverOptions) {
     this.#options = options;
@@ -269,6 +271,7 @@ export class OnchainResolver {
     const fundingBumps: FundingBump[] = [];
     const { chain, channels, blockHeight, streamClaims, seen } = this.#options;
     const height = blockHeight();
+    this.#hasFeeReserve = undefined;
     for (const channel of channels.where(mayNeedSweeper)) {
       const { index: channelIndex } = channel;
       const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
@@ -324,7 +327,8 @@ export class OnchainResolver {
    */
   #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
     const { sweeper, hasFeeReserve } = this.#options;
-    return anchor && sweeper.status(anchor.outpoint) ? sweeper.takesBalance(ownTxid) : !hasFeeReserve();
+    if (anchor && sweeper.status(anchor.outpoint)) return sweeper.takesBalance(ownTxid);
+    return !(this.#hasFeeReserve ??= hasFeeReserve());
   }
 
   #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {

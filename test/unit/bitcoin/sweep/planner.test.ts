@@ -41,6 +41,8 @@ function planning() {
   let count = 0;
   const builder = {
     check: vi.fn(),
+    begin: vi.fn(),
+    steps: () => [],
     build(job: Job, feeratePerKw: number) {
       const error = world.refuse(job, feeratePerKw);
       if (error) throw error;
@@ -52,7 +54,7 @@ function planning() {
     hasSpareUtxo: true,
     awaited: vi.fn((): string | undefined => undefined),
     reclaimUtxo: vi.fn(() => true),
-    unaffordableAnchors: vi.fn(),
+    unaffordableAnchors: () => [],
   };
   const emptyCloses = { advanceTo: vi.fn(), charge: vi.fn() };
   const { alarms, codes } = notedAlarms();

@@ -8,6 +8,7 @@ import { freeRefused } from '../../../../src/bitcoin/sweep/refused-sweeps.ts';
 import { SweepBook } from '../../../../src/bitcoin/sweep/sweep-book.ts';
 import type { Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { bytes, fake } from '../../../harness/chain/fakes.ts';
 import { claimOf, htlcClaimOf, keyOf, leaving, rejected, roundWith, sweepOf } from '../../../harness/sweep/fakes.ts';
 
@@ -41,7 +42,7 @@ function bookWith(...sweeps: Sweep[]) {
   const restarted = () => new SweepBook(database, fake(wallet));
   const book = restarted();
   for (const sweep of sweeps) book.make(sweep, undefined, () => sweep);
-  const settle = (ids: number[], height: number) => book.settle((key) => ids.map(keyOf).includes(key), height);
+  const settle = (ids: number[], height: number) => atOnce(book.settle((key) => ids.map(keyOf).includes(key), height));
   return { book, restarted, settle, wallet, expected, database };
 }
 

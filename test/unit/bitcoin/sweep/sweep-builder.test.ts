@@ -43,6 +43,7 @@ describe('a sweep whose fee the wallet pays', () => {
     const wallet = {
       signInputs: vi.fn(),
       utxoSat: () => 50_000n,
+      snapshot: () => (work: () => unknown) => work(),
       reserve: {
         enforcement: () => ({ shares: new Map([[99, { neededSat }]]) }),
         utxos: () => [],
