@@ -7,8 +7,9 @@ import { hexOf } from '../../protocols/hex.ts';
 import { verifyTexts } from '../../src/devnet/testing/simulated/audit-lines.ts';
 import { Mesh, type MeshOptions } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
+import { verifiedFile, type VerifiedFile } from '../../src/features/audit/compare.ts';
 import { readHeader } from '../../src/features/audit/header.ts';
-import { judgeFiles } from '../../src/features/audit/judge-files.ts';
+import { judgeFiles, judgeVerified } from '../../src/features/audit/judge-files.ts';
 import { rulingsOf } from '../../src/features/audit/report-words.ts';
 import type { AuditReport } from '../../src/features/audit/report.ts';
 import { closedChannel, compared, findingsOf, verifyOnChain } from '../harness/audit/closed-channels.ts';
@@ -131,6 +132,23 @@ describe('with several exports of one channel', () => {
       );
     return { oldAlice, oldBob, newAlice, newBob, judge };
   }
+
+  it('exports of one end are not graded pair by pair', async () => {
+    const { oldAlice, newAlice } = await files();
+    let numReads = 0;
+    const counted = [oldAlice, newAlice, newAlice].map((lines): VerifiedFile => {
+      const { audited, ...file } = verifiedFile((options) => verifyTexts(lines, options));
+      return {
+        ...file,
+        get audited() {
+          numReads++;
+          return audited;
+        },
+      };
+    });
+    expect(judgeVerified(counted).comparisons).toEqual([]);
+    expect(numReads).toBe(counted.length);
+  });
 
   it("a file's grades do not depend on the order of the files", async () => {
     const { oldBob, newAlice, newBob, judge } = await files();

@@ -129,7 +129,7 @@ export function compareVerified(pair: Pair, chain?: ChainFindings): CompareRepor
   return { agrees, ...(joint && asJson(joint)), files, ...rest };
 }
 
-function compareCommitments(pair: Pair): Pick<CompareReport, 'agrees' | 'compared' | 'divergence' | 'failure'> {
+export function compareCommitments(pair: Pair): Pick<CompareReport, 'agrees' | 'compared' | 'divergence' | 'failure'> {
   const failure = failureOf(pair);
   if (failure !== undefined) return { agrees: false, compared: [], failure };
   const sides = [sideOf(pair, 0), sideOf(pair, 1)] as const;

@@ -1,5 +1,13 @@
 /** Checks any number of audit files together. The viewer and `runnel audit report` share this. */
-import { compareVerified, verifiedFile, type CompareReport, type VerifiedFile, type Verify } from './compare.ts';
+import { equals } from 'uint8arrays';
+import {
+  compareCommitments,
+  compareVerified,
+  verifiedFile,
+  type CompareReport,
+  type VerifiedFile,
+  type Verify,
+} from './compare.ts';
 import type { ChainFindings } from './on-chain/findings.ts';
 import { isContradiction } from './report-words.ts';
 import { reportOf, type AuditReport } from './report.ts';
@@ -26,10 +34,11 @@ export const judgeFiles = (verifiers: readonly Verify[], chain?: ChainFindings):
 export function judgeVerified(files: readonly VerifiedFile[], chain?: ChainFindings): Judgement {
   const reports = files.map(({ audited }) => reportOf(audited, { chain }));
   const comparisons: Comparison[] = [];
+  const byChannel = Map.groupBy(files.entries(), ([, { report }]) => report.channel?.channelId);
+  byChannel.delete(undefined);
   for (const [place, one] of files.entries()) {
-    const channelId = one.report.channel?.channelId;
-    for (const [otherPlace, other] of files.entries()) {
-      if (otherPlace <= place || channelId === undefined || other.report.channel?.channelId !== channelId) continue;
+    for (const [otherPlace, other] of byChannel.get(one.report.channel?.channelId) ?? []) {
+      if (otherPlace <= place || (files.length > 2 && isHarmlessRepeat(one, other))) continue;
       const report = compareVerified([one, other], chain);
       for (const [side, at] of [place, otherPlace].entries()) {
         const graded = report.files[side];
@@ -46,6 +55,13 @@ export function judgeVerified(files: readonly VerifiedFile[], chain?: ChainFindi
     }
   }
   return { reports, comparisons };
+}
+
+/** Two exports of one end prove nothing for each other, so they need no grading as a pair unless they contradict. */
+function isHarmlessRepeat(one: VerifiedFile, other: VerifiedFile): boolean {
+  const [a, b] = [one.header, other.header];
+  if (a === undefined || b === undefined || !equals(a.localNodeId, b.localNodeId)) return false;
+  return !isContradiction(compareCommitments([one, other]));
 }
 
 /** Of several files from the other end, the one that establishes the most counts. */

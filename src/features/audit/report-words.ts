@@ -31,7 +31,7 @@ export function headlineOf(report: AuditReport | CompareReport): string {
 }
 
 /** Says whether each of two files passes its own checks, and still they cannot both be true. */
-export const isContradiction = ({ divergence, failure }: CompareReport): boolean =>
+export const isContradiction = ({ divergence, failure }: Pick<CompareReport, 'divergence' | 'failure'>): boolean =>
   divergence !== undefined ||
   failure?.code === 'audit_divergence' ||
   (failure?.code === 'audit_other_channel' && failure.isMixUp !== true);
