@@ -1,6 +1,7 @@
 import type { Route } from '../../../machines/payment/route.ts';
 import { maxOf, sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { inSlices } from '../../common/runtime/slices.ts';
 import { findBlindedParts } from './blinded/find-blinded-parts.ts';
 import { diagnose, type Diagnosis, type Retry } from './diagnosis/diagnose.ts';
 import { TimeBudget } from './diagnosis/time-budget.ts';
@@ -36,6 +37,8 @@ export interface RouterOptions {
   readonly channelStandings?: () => readonly ChannelStanding[];
   /** Measures the time that diagnoses take. Without it, that time has no limit. */
   readonly clock?: Pick<Clock, 'now'>;
+  /** Runs the next slice of indexing a restored graph. Without it, the first search does that in one piece. */
+  readonly schedule?: (run: () => void) => void;
 }
 
 /**
@@ -122,7 +125,9 @@ export class Router {
 
   /** Takes over a change that `src/lightning/gossip/` has accepted. */
   applyGossip(change: GraphChange): void {
-    applyGraphChange(this.#options.graph, change);
+    const { graph, schedule } = this.#options;
+    applyGraphChange(graph, change);
+    if (change.type === 'restored' && schedule !== undefined) void inSlices(this.#adjacency.refreshing(), schedule);
   }
 
   #spending<Found extends object>(

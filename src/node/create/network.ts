@@ -95,6 +95,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     ...(weights && { weights }),
     localChannels: (peer) => localChannels(channels, peer, inboundFeeOf),
     clock,
+    schedule: options.schedule,
     channelStandings: () => channelStandings(channels, inboundFeeOf),
   });
   const light: LightGossip | undefined = verifiesChannels(options.chain)

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../../protocols/units.ts';
+import type { Steps } from '../../../common/runtime/slices.ts';
 import {
   noBounds,
   type MissionControl,
@@ -58,6 +59,22 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
 
   /** Takes over all changes of the graph since the last call. */
   refresh(): void {
+    this.#resize();
+    for (const node of this.#changedNodes) this.#rebuildNode(node);
+    this.#changedNodes.clear();
+  }
+
+  /** Does the work of `refresh` node by node. The graph may change between the steps, and searches may run. */
+  *refreshing(): Steps {
+    for (const node of Array.from(this.#changedNodes)) {
+      if (!this.#changedNodes.delete(node)) continue;
+      this.#resize();
+      this.#rebuildNode(node);
+      yield;
+    }
+  }
+
+  #resize(): void {
     const { nodeSlots, channelSlots } = this.graph;
     this.outOf.resize(nodeSlots);
     this.into.resize(nodeSlots);
@@ -71,8 +88,6 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
       this.nextParallel = grown(this.nextParallel, this.knownAt.length);
       this.mayCharge = grown(this.mayCharge, this.knownAt.length);
     }
-    for (const node of this.#changedNodes) this.#rebuildNode(node);
-    this.#changedNodes.clear();
   }
 
   /** Returns undefined for most edges: nothing is known of their liquidity. */
@@ -81,10 +96,25 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
     return place === 0 ? undefined : this.#known[place - 1];
   }
 
-  edgeChanged(edge: number): void {
+  edgeChanged(edge: number, isOutboundOnly: boolean): void {
     const { ends } = this.graph.arrays();
-    this.#changedNodes.add(ends[edge] as number);
-    this.#changedNodes.add(ends[edge ^ 1] as number);
+    const [from, to] = [ends[edge] as number, ends[edge ^ 1] as number];
+    if (!isOutboundOnly || !this.#patch(this.outOf, from, edge)) this.#changedNodes.add(from);
+    if (!isOutboundOnly || !this.#patch(this.into, to, edge)) this.#changedNodes.add(to);
+    else this.#patch(this.discounted, to, edge);
+  }
+
+  /**
+   * Updates an edge where it is, or returns false if that would break the list's order or membership. Most gossip changes
+   * only a fee of a hub, and the next search would otherwise have to sort the edges of nearly all hubs again.
+   */
+  #patch(lists: AdjacencyLists, node: number, edge: number): boolean {
+    if (this.#changedNodes.has(node)) return false;
+    const at = lists.find(node, edge);
+    if (at === -1) return !this.#isUsable(edge);
+    if (!this.#isUsable(edge) || lists.edges[at + MOST] !== this.#mostOf(edge)) return false;
+    this.#write(lists, at, edge);
+    return true;
   }
 
   directionLearned(edge: ChannelDirection, bounds: LiquidityBounds | undefined): void {
@@ -178,24 +208,36 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
 
   /** `side` is 0 for edges that begin at the node, and 1 for edges that end there. */
   #fill(lists: AdjacencyLists, node: number, all: readonly number[], side: 0 | 1): void {
-    const { policyFlags, channelUsable, htlcMaximum, htlcMinimum, capacity, ends, feeBase, feePpm, cltvExpiryDelta } =
-      this.graph.arrays();
-    const mostOf = (edge: number): number => Math.min(htlcMaximum[edge] as number, capacity[edge >> 1] as number);
-    const usable = all.filter((edge) => policyFlags[edge] === POLICY_KNOWN && channelUsable[edge >> 1] !== 0);
-    if (usable.length > 1) usable.sort((a, b) => mostOf(b) - mostOf(a) || a - b);
+    const { ends } = this.graph.arrays();
+    const usable = all.filter((edge) => this.#isUsable(edge));
+    if (usable.length > 1) usable.sort((a, b) => this.#mostOf(b) - this.#mostOf(a) || a - b);
     lists.clear(node, usable.length);
     for (const edge of usable) {
       const other = ends[side === 0 ? edge ^ 1 : edge] as number;
       const at = lists.append(node, other);
-      const { edges } = lists;
-      edges[at + OTHER] = other;
-      edges[at + MOST] = mostOf(edge);
-      edges[at + LEAST] = htlcMinimum[edge] as number;
-      edges[at + FEE_BASE] = feeBase[edge] as number;
-      edges[at + FEE_PPM] = feePpm[edge] as number;
-      edges[at + CLTV] = cltvExpiryDelta[edge] as number;
-      edges[at + CAPACITY] = capacity[edge >> 1] as number;
-      edges[at + EDGE] = edge;
+      lists.edges[at + OTHER] = other;
+      this.#write(lists, at, edge);
     }
+  }
+
+  #write({ edges }: AdjacencyLists, at: number, edge: number): void {
+    const { htlcMinimum, capacity, feeBase, feePpm, cltvExpiryDelta } = this.graph.arrays();
+    edges[at + MOST] = this.#mostOf(edge);
+    edges[at + LEAST] = htlcMinimum[edge] as number;
+    edges[at + FEE_BASE] = feeBase[edge] as number;
+    edges[at + FEE_PPM] = feePpm[edge] as number;
+    edges[at + CLTV] = cltvExpiryDelta[edge] as number;
+    edges[at + CAPACITY] = capacity[edge >> 1] as number;
+    edges[at + EDGE] = edge;
+  }
+
+  #isUsable(edge: number): boolean {
+    const { policyFlags, channelUsable } = this.graph.arrays();
+    return policyFlags[edge] === POLICY_KNOWN && channelUsable[edge >> 1] !== 0;
+  }
+
+  #mostOf(edge: number): number {
+    const { htlcMaximum, capacity } = this.graph.arrays();
+    return Math.min(htlcMaximum[edge] as number, capacity[edge >> 1] as number);
   }
 }

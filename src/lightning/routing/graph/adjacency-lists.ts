@@ -55,6 +55,14 @@ export class AdjacencyLists {
     this.#places += room;
   }
 
+  /** Returns the index of an edge's fields, or -1 if the node's list lacks the edge. */
+  find(node: number, edge: number): number {
+    const first = (this.begin[node] as number) * EDGE_FIELDS;
+    const end = first + (this.count[node] as number) * EDGE_FIELDS;
+    for (let at = first; at < end; at += EDGE_FIELDS) if (this.edges[at + EDGE] === edge) return at;
+    return -1;
+  }
+
   /** Adds an edge to a list that has room for it. Returns the index at which the edge's fields are to be written. */
   append(node: number, other: number): number {
     const count = this.count[node] as number;

@@ -246,9 +246,12 @@ export class ChannelGraph {
     this.#arrays.htlcMaximum[e] = htlcMaximum;
     this.#arrays.feeBase[e] = policy.feeBaseMsat;
     this.#arrays.feePpm[e] = policy.feeProportionalMillionths;
-    this.#arrays.inboundBase[e] = policy.inboundFee?.baseMsat ?? 0;
-    this.#arrays.inboundPpm[e] = policy.inboundFee?.proportionalMillionths ?? 0;
-    this.#notify(e);
+    const { baseMsat = 0, proportionalMillionths = 0 } = policy.inboundFee ?? {};
+    const isOutboundOnly =
+      this.#arrays.inboundBase[e] === baseMsat && this.#arrays.inboundPpm[e] === proportionalMillionths;
+    this.#arrays.inboundBase[e] = baseMsat;
+    this.#arrays.inboundPpm[e] = proportionalMillionths;
+    this.#notify(e, isOutboundOnly);
     return 'applied';
   }
 
@@ -296,8 +299,8 @@ export class ChannelGraph {
     return true;
   }
 
-  #notify(edge: number): void {
-    for (const listener of this.#listeners) listener.edgeChanged(edge);
+  #notify(edge: number, isOutboundOnly = false): void {
+    for (const listener of this.#listeners) listener.edgeChanged(edge, isOutboundOnly);
   }
 
   #ensureNode(nodeId: NodeId): number {

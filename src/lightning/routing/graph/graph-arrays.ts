@@ -48,6 +48,9 @@ export interface GraphColumns extends Omit<GraphArrays, 'nextInto' | 'firstInto'
 
 /** A listener derives data from the graph, and hears of each change to keep that data up to date. */
 export interface GraphListener {
-  /** The edge's policy or usability changed, or its channel came or went. */
-  edgeChanged(edge: number): void;
+  /**
+   * The edge's policy or usability changed, or its channel came or went. `isOutboundOnly` is true if only the policy
+   * changed, and its inbound fee did not.
+   */
+  edgeChanged(edge: number, isOutboundOnly: boolean): void;
 }
