@@ -13,7 +13,7 @@ const REMOVALS: Partial<Record<Rule | 'holdings', (signer: ValidatingSigner) => 
   holdings: ({ holdings }) => void (holdings.watch = () => () => 0n),
   forward_limit: ({ context }) => void Object.defineProperty(context.ledger, 'remainingCoverMsat', { value: MAX_MSAT }),
   fee_funds: ({ context }) => void (context.ledger.isBacked = () => true),
-  claim_incoming: ({ context }) => void (context.store.preimages = () => []),
+  claim_incoming: ({ context }) => void (context.store.preimagesOf = () => []),
   close_fees: ({ limiter }) => void (limiter.limit = (request) => request),
   channel_limit({ context: { ledger } }) {
     const remaining = ledger.remaining.bind(ledger);
