@@ -12,6 +12,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 import type { Database } from '../storage/database.ts';
 import { UndoneWriteError } from '../storage/errors.ts';
 import { currentActivity, during, type Activity } from './activity.ts';
+import { STEPS_PER_SLICE } from './slices.ts';
 import {
   ActorFaultError,
   type ChannelTurnEvent,
@@ -75,6 +76,11 @@ interface Work {
 
 /** Limits the size of a turn, so that a steady stream of peer messages cannot keep delaying the database commit. */
 const MAX_EVENTS_PER_TURN = 256;
+/**
+ * A turn takes no further event once this many channels have received one. Signing and writing a channel costs far more
+ * than an event, and a new feerate or a restart has an event for every channel.
+ */
+export const CHANNELS_PER_TURN = STEPS_PER_SLICE;
 /**
  * The maximum number of deferrable requests (`mayWait`), such as new payments, in one turn. Spreading a burst of
  * payments over several turns lets the payer and the payee work in parallel. If the whole burst were handled in one
@@ -191,9 +197,10 @@ export class Dispatcher {
     this.#scheduled = false;
     while (this.#queue.length > 0 && !this.#stopped) {
       const works = this.#takeTurn();
+      const numTaken = works.length;
       const isBusy = this.#queue.length > 0 && works[0]?.isRetry !== true;
       const run = (): boolean => this.#options.database.reading(() => this.#runTurn(handlers, works));
-      if (during('the commit and effects of a turn', run) && !isBusy) continue;
+      if (during('the commit and effects of a turn', run) && !isBusy && works.length === numTaken) continue;
       // Yield to the event loop so that the turn's messages can be sent. This also avoids a busy loop when every turn
       // fails, for example on a full disk.
       this.#scheduleDrain();
@@ -222,8 +229,8 @@ export class Dispatcher {
     this.#options.schedule(() => this.#drain(handlers));
   }
 
-  /** Returns whether the turn was completed. */
-  #runTurn(handlers: TurnHandlers, works: readonly Work[]): boolean {
+  /** Returns whether the turn was completed. Moves the works that do not fit into the turn back to the queue. */
+  #runTurn(handlers: TurnHandlers, works: Work[]): boolean {
     const { channels, payments, others = [] } = handlers;
     const inner: TurnEvent[] = [];
     const releases: (() => void)[] = [];
@@ -231,19 +238,23 @@ export class Dispatcher {
       dispatch: (event) => void inner.push(event),
       afterCommit: (action) => void releases.push(action),
     };
+    const channelIndexes = new Set<number>();
     const settle = (): void => {
       for (let event = inner.shift(); event !== undefined; event = inner.shift()) {
-        if (event.to === 'channel') channels.handle(event, turn);
-        else payments.handle(event.event, turn);
+        if (event.to === 'channel') {
+          channelIndexes.add(event.channelIndex);
+          channels.handle(event, turn);
+        } else payments.handle(event.event, turn);
       }
     };
     const participants = [channels, payments, ...others];
     try {
-      for (const { run, activity = 'other events of a turn' } of works) {
+      for (const [place, { run, activity = 'other events of a turn' }] of works.entries()) {
         during(activity, () => {
           run(turn);
           settle();
         });
+        if (channelIndexes.size >= CHANNELS_PER_TURN) this.#queue.unshift(...works.splice(place + 1));
       }
       for (const participant of [payments, channels]) {
         participant.endTurn?.(turn);

@@ -8,7 +8,7 @@ import { confirmedSplice } from '../../../machines/channel/splice/funding-views.
 import { type OutputHtlc } from '../../../machines/onchain/output.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
-import { STEPS_PER_SLICE } from '../../common/runtime/slices.ts';
+import { CHANNELS_PER_TURN } from '../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -72,7 +72,7 @@ export class ChainFeed {
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   /** Returns true if the next block was mined while the node was offline: see `BlockConnected.wasMissed`. */
   isMissed: () => boolean = () => false;
-  channelsPerTurn = STEPS_PER_SLICE;
+  channelsPerTurn = CHANNELS_PER_TURN;
   readonly #partial: PartialBlock;
   #pending: ChainEvent[] = [];
   #tip: BlockRef | undefined;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { Dispatcher, TurnDiscardedError } from '../../../../src/common/runtime/dispatcher.ts';
+import { CHANNELS_PER_TURN, Dispatcher, TurnDiscardedError } from '../../../../src/common/runtime/dispatcher.ts';
 import type { TurnEvent, Turn } from '../../../../src/common/runtime/turn.ts';
 import { UndoneWriteError } from '../../../../src/common/storage/errors.ts';
 
@@ -166,7 +166,7 @@ describe('a turn', () => {
 
   it('bounds how many events share a commit', () => {
     const { dispatcher, log, turn } = setUp();
-    for (let i = 0; i < 600; i++) dispatcher.submit(event(i));
+    for (let i = 0; i < 600; i++) dispatcher.run(() => {});
     for (let i = 0; i < 10; i++) turn();
     expect(log.filter((line) => line === 'persist')).toHaveLength(3);
   });
@@ -193,6 +193,30 @@ it('takes a burst of requests in several turns and in order, and lets other even
   for (let more = 0; more < ids.length; more++) turn();
   expect(rows()).toEqual([-1, ...ids]);
   expect(log.filter((line) => /^release \d/.test(line))).toEqual(ids.map((id) => `release ${id}`));
+});
+
+describe('events for more channels than one turn takes', () => {
+  const ids = Array.from({ length: 2 * CHANNELS_PER_TURN + 1 }, (_, id) => id);
+
+  it('keep their order, and leave the event loop time between the turns', () => {
+    const { dispatcher, log, rows, turn } = setUp();
+    for (const id of ids) dispatcher.submit(event(id));
+    const written = [1, 2, 3].map(() => (turn(), rows().length));
+    expect(written).toEqual([CHANNELS_PER_TURN, 2 * CHANNELS_PER_TURN, ids.length]);
+    expect(log.filter((line) => line.startsWith('handle'))).toEqual(ids.map((id) => `handle ${id}`));
+  });
+
+  it('are not failed by a turn that was discarded before it reached them', async () => {
+    const { dispatcher, rows, turn } = setUp();
+    const calls = ids.map((id) =>
+      dispatcher.inTurn((now) => (id === 0 ? [0, 1] : [id]).map((to) => now.dispatch(event(to)))),
+    );
+    const outcomes = Promise.allSettled(calls);
+    for (const _ of [1, 2, 3]) turn();
+    // The first turn writes channel 1 twice.
+    expect((await outcomes).findIndex(({ status }) => status === 'fulfilled')).toBe(CHANNELS_PER_TURN);
+    expect(rows()).toEqual(ids.slice(CHANNELS_PER_TURN));
+  });
 });
 
 describe('urgent work', () => {
