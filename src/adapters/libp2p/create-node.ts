@@ -27,8 +27,10 @@ import { wholeFrames } from './patches/fewer-writes.ts';
 import { patchKeySignatures } from './patches/key-signatures.ts';
 import { muxer } from './patches/muxer.ts';
 import { keepPinging } from './patches/pings.ts';
+import { recordOnlyGossip } from './patches/recorded-protocols.ts';
 import { webSocketTransport } from './patches/websockets.ts';
 import { circuitTransport } from './relay/circuit-transport.ts';
+import { loggerOption } from './silent-logger.ts';
 import { announceFilter, dnsaddrOutsideTor } from './tor-addresses.ts';
 
 export type NodeServices = {
@@ -96,6 +98,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     ].map((address) => withoutPeer(address).encapsulate(`/p2p/${node.peerId.toString()}`));
   const node: Libp2p<NodeServices> = await createLibp2p({
     start: false,
+    ...loggerOption(),
     privateKey,
     nodeInfo: { name: 'runnel', userAgent: 'runnel' },
     addresses: { listen: listen.map(String), announceFilter: () => withTor(ownAddresses()) },
@@ -168,6 +171,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
   node.addEventListener('connection:open', ({ detail: connection }) => {
     const nodeId = nodeIdOf(connection.remotePeer.toString()) ?? '';
     guardConnection(connection, { budget, clock, isKept: () => options.isKept(nodeId) });
+    recordOnlyGossip(connection);
     // Like libp2p's other timeouts, pings measure real sockets, whichever clock the node has.
     keepPinging(connection, systemClock, limits);
     const reserve = (): void => options.reserved?.seen(nodeId, sourceOf(connection.remoteAddr));

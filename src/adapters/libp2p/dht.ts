@@ -1,4 +1,4 @@
-import type { PeerId } from '@libp2p/interface';
+import { isPeerId, type PeerId } from '@libp2p/interface';
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
 import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
 import type { Multiaddr } from '@multiformats/multiaddr';
@@ -14,7 +14,12 @@ const HARDLY_EVER_MS = 2 ** 31 - 1;
  */
 export function dhtService(components: KadDHTComponents, kBucketSize: number): KadDHT {
   const { peerId, privateKey, registrar, addressManager, peerStore, connectionManager } = components;
-  const { events, logger, ping } = components;
+  const { events, logger } = components;
+  const isConnected = (peer: PeerId): boolean => connectionManager.getConnections(peer).length > 0;
+  // kad-dht pings each new contact, on a stream of its own. `keepPinging` already shows that a connected peer is alive.
+  const ping: KadDHTComponents['ping'] = {
+    ping: async (peer, options) => (isPeerId(peer) && isConnected(peer) ? 0 : components.ping.ping(peer, options)),
+  };
   const dht = kadDHT({
     protocol: KAD_PROTOCOL,
     kBucketSize,
@@ -36,7 +41,7 @@ export function dhtService(components: KadDHTComponents, kBucketSize: number): K
     datastore: noRecords,
   });
   stopOwnUpkeep(dht);
-  ignoreHearsay(dht, (peer) => connectionManager.getConnections(peer).length > 0);
+  ignoreHearsay(dht, isConnected);
   return dht;
 }
 

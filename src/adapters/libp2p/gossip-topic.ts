@@ -11,7 +11,7 @@ import type { MisbehavingPeers } from '../../lightning/network/misbehaving-peers
 import type { GossipVerdict } from '../../lightning/network/network.ts';
 import { isNeighbour } from '../tcp/inbound-rate.ts';
 import { nodeIdOf } from './node-ids.ts';
-import { limitRecipients } from './patches/gossip-peers.ts';
+import { limitRecipients, openStreamsInParallel } from './patches/gossip-peers.ts';
 import { forgetSeen, limitMemory } from './patches/seen-messages.ts';
 
 export const GOSSIP_PROTOCOL_PREFIX = '/meshsub/';
@@ -145,6 +145,7 @@ export class GossipTopic {
       return verdicts[verdict];
     });
     limitRecipients(pubsub);
+    openStreamsInParallel(pubsub);
     pubsub.subscribe(topic);
   }
 

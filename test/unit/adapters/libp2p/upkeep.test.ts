@@ -4,6 +4,7 @@ import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, nodeKey } from '../../../../src/adapters/libp2p/create-node.ts';
 import { DhtRefresh } from '../../../../src/adapters/libp2p/dht-refresh.ts';
+import { GossipTopic } from '../../../../src/adapters/libp2p/gossip-topic.ts';
 import { closeIdleConnections, GOSSIP_CONNECTIONS } from '../../../../src/adapters/libp2p/idle-connections.ts';
 import { LookupRate, LOOKUPS_OF_ALL, LOOKUPS_PER_PEER } from '../../../../src/adapters/libp2p/lookup-rate.ts';
 import { nodeIdOf } from '../../../../src/adapters/libp2p/node-ids.ts';
@@ -16,6 +17,7 @@ import { keepPinging } from '../../../../src/adapters/libp2p/patches/pings.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
 import { settled, VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { defaultMeshLimits } from '../../../../src/lightning/network/limits.ts';
+import { fake } from '../../../harness/fakes.ts';
 
 const topic = 'gossip';
 const HOUR_MS = 3_600_000;
@@ -53,6 +55,40 @@ it('a refresh drops a dead contact, whose record then expires while that of a co
   await node.peerStore.merge(alive.peerId, { protocols: ['/any'] });
   await expect.poll(() => node.peerStore.has(dead.peerId)).toBe(false);
   expect((await node.peerStore.get(alive.peerId)).addresses).toHaveLength(1);
+});
+
+const gossipsWith = ({ streams }: Connection) =>
+  streams.some(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith('/meshsub'));
+
+it('a new peer becomes a contact without a ping, and only its gossip stream is added to its record', async () => {
+  const [node, peer] = [await started(1), await started(2)];
+  const [ping, merge] = [vi.spyOn(node.services.ping, 'ping'), vi.spyOn(node.peerStore, 'merge')];
+  const connection = await node.dial(peer.getMultiaddrs());
+  await expect.poll(() => fake(node.services.dht).routingTable.size === 1 && gossipsWith(connection)).toBe(true);
+  expect(ping).not.toHaveBeenCalled();
+  expect(new Set(merge.mock.calls.flatMap(([, { protocols = [] }]) => protocols))).toEqual(new Set(['/meshsub/1.2.0']));
+});
+
+it('gossipsub forgets a peer that leaves without having answered identify', async () => {
+  const [node, peer] = [await started(1), await started(2)];
+  await peer.unhandle('/ipfs/id/1.0.0');
+  await peer.dial(node.getMultiaddrs());
+  await expect.poll(() => node.services.pubsub.getPeers()).toHaveLength(1);
+  await peer.stop();
+  await expect.poll(() => node.services.pubsub.getPeers()).toHaveLength(0);
+});
+
+it('a peer that never accepts the gossip stream does not hold up the stream to the next peer', async () => {
+  const [node, silent, next] = [await started(1), await started(2), await started(3)];
+  new GossipTopic(fake({ pubsub: node.services.pubsub, topic })).start();
+  const first = await node.dial(silent.getMultiaddrs());
+  const hanging = Promise.withResolvers<never>();
+  const newStream = vi.spyOn(first, 'newStream').mockReturnValue(hanging.promise);
+  await expect.poll(() => newStream.mock.calls.length).toBe(1);
+  const second = await node.dial(next.getMultiaddrs());
+  await expect.poll(() => gossipsWith(second)).toBe(true);
+  expect(newStream).toHaveBeenCalledTimes(1);
+  hanging.reject(new Error('no answer'));
 });
 
 it('idle connections are closed, except the needed ones and two for gossip', async () => {
