@@ -16,12 +16,19 @@ interface ChannelWriting {
  * place. If the data were mutated, a journal replay would detect the stale JSON, because a replay does not use this
  * cache.
  */
-const partsOfRows: KnownTexts = new WeakMap();
+let partsOfRows: KnownTexts = new WeakMap();
+/**
+ * The cache starts empty again after this many writes. Otherwise it would keep 28 kB for every idle channel, in entries
+ * that the garbage collector must visit while the event loop waits.
+ */
+const WRITES_PER_CACHE = 200;
+let numWrites = 0;
 
 /** Writes the channel's row, its changed HTLCs, and the turn's journal entries. Returns the HTLC changes. */
 export function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly HtlcChange[] {
   const { store } = options;
   const { data, value } = channel;
+  if (++numWrites % WRITES_PER_CACHE === 0) partsOfRows = new WeakMap();
   const row = rowText({ value, data }, partsOfRows);
   const stateHash = hashState(row);
   const changes = channel.htlcs.takeChanges();
