@@ -39,7 +39,8 @@ const backupOf = (channels: BackupChannel[]) => ({ ...contentOf('alice', [...cha
 function hubOf(count: number) {
   const database = openDatabase({ path: ':memory:' });
   onTestFinished(() => database.close());
-  const [clock, store, channels] = [new VirtualClock(), new PeerBackupStore(database), all.slice(0, count)];
+  const clock = new VirtualClock();
+  const [store, channels] = [new PeerBackupStore(database, clock), all.slice(0, count)];
   const sent: { to: string; atMs: number; blob: Uint8Array }[] = [];
   const peers = fake({
     features: () => encodeFeatures({ option_provide_storage: 'optional' }),
@@ -60,6 +61,7 @@ function hubOf(count: number) {
     }),
   );
   const ring = new BackupRing(backupOf(channels));
+  const transaction = vi.spyOn(database, 'transaction');
   for (const nodeId of channels.map(peerOf)) {
     store.record(
       { nodeId, digest: ring.digestFor(nodeId), numChannels: 1, madeAtMs: 1, returnedAtMs: undefined },
@@ -74,10 +76,16 @@ function hubOf(count: number) {
     channels.push(added);
     sender.backupChanged();
   };
-  return { clock, sender, sent, content, ring, open };
+  return { clock, sender, sent, content, ring, open, database, transaction };
 }
 
 describe("a hub's backups", () => {
+  it('are noted as returned in one commit', () => {
+    const { database, transaction } = hubOf(200);
+    expect(transaction).toHaveBeenCalledTimes(1);
+    expect(database.all('SELECT 1 FROM backup_copies WHERE returned_at NOT NULL')).toHaveLength(200);
+  });
+
   it.each([200, 2_000])('cost no upload at a start, and six spaced uploads for channel %i + 1', (count) => {
     const { clock, sent, content, open } = hubOf(count);
     expect([sent.length, content.mock.calls.length]).toEqual([0, 1]);

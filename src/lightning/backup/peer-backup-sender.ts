@@ -194,6 +194,7 @@ export class PeerBackupSender {
   stop(): void {
     for (const nodeId of this.#connections.keys()) this.peerChanged(nodeId, false);
     this.#queue.stop();
+    this.#options.store.stop();
     this.#cancelUpdate?.();
     this.#ring = undefined;
   }

@@ -1,6 +1,8 @@
 import type { NodeId } from '../../../protocols/units.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import { isNodeId, plainRows } from '../../common/storage/row-reader.ts';
+import { WriteBehind } from '../../common/storage/write-behind.ts';
 
 export const peerBackupMigrations: readonly Migration[] = [
   {
@@ -47,13 +49,21 @@ export interface FoundBackup {
 /** Tracks which backup each peer stores for us. */
 export class PeerBackupStore {
   readonly #database: Database;
+  /** After a restart, every peer returns its backup. The times are only shown to the owner, so they share commits. */
+  readonly #returns: WriteBehind;
 
-  constructor(database: Database) {
+  constructor(database: Database, clock: Clock) {
     this.#database = database;
+    this.#returns = new WriteBehind({ database, clock, delayMs: 1_000, maxWrites: Infinity, onError: () => {} });
     database.migrate('backup copies', peerBackupMigrations);
   }
 
+  stop(): void {
+    this.#returns.stop();
+  }
+
   records(): PeerBackupRecord[] {
+    this.#returns.flush();
     const rows = this.#database.all<PeerBackupRecord>(
       `SELECT node_id AS nodeId, digest, num_channels AS numChannels, made_at AS madeAtMs, returned_at AS returnedAtMs
          FROM backup_copies`,
@@ -75,7 +85,8 @@ export class PeerBackupStore {
   confirm(nodeId: NodeId, blobHash: string, returnedAtMs: number): boolean {
     const sql = 'SELECT 1 FROM backup_copies WHERE node_id = ? AND blob_hash = ?';
     if (this.#database.get(sql, nodeId, blobHash) === undefined) return false;
-    this.#database.run('UPDATE backup_copies SET returned_at = ? WHERE node_id = ?', returnedAtMs, nodeId);
+    const update = 'UPDATE backup_copies SET returned_at = ? WHERE node_id = ? AND blob_hash = ?';
+    this.#returns.put(nodeId, undefined, update, returnedAtMs, nodeId, blobHash);
     return true;
   }
 

@@ -21,7 +21,7 @@ export class PeerStorage {
 
   constructor(options: LightningOptions, parts: RestorerParts, onDatabaseOld: () => void) {
     const { channels, feed, backups } = parts;
-    const store = new PeerBackupStore(options.database);
+    const store = new PeerBackupStore(options.database, options.clock);
     const tried = (use: () => void): void => {
       try {
         use();

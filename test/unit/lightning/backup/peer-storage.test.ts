@@ -22,7 +22,8 @@ const backupAt = (createdAtMs: number, port = 1) => ({
 function setUp() {
   const database = openDatabase({ path: ':memory:' });
   onTestFinished(() => database.close());
-  const [clock, store, onDatabaseOld] = [new VirtualClock(), new PeerBackupStore(database), vi.fn()];
+  const clock = new VirtualClock();
+  const [store, onDatabaseOld] = [new PeerBackupStore(database, clock), vi.fn()];
   const world = { content: backupAt(1_000), isNeeded: false, isWanted: true, isUp: true, stores: true };
   const sent: Fake[] = [];
   const peers = fake({

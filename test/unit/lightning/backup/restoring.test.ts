@@ -250,7 +250,7 @@ describe('the restore from peer storage', () => {
       return stop;
     };
     const feed = { height, tip: { hash: `block ${height}` }, tellChannels: vi.fn() };
-    const [store, onRestored] = [new PeerBackupStore(database), vi.fn()];
+    const [store, onRestored] = [new PeerBackupStore(database, new VirtualClock()), vi.fn()];
     const options = {
       ...parts,
       backups: new Backups(parts),
