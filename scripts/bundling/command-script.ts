@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build, type Metafile } from 'esbuild';
 import { staticOnly } from './command-line.ts';
 import { inAscii } from './one-byte.ts';
@@ -16,11 +17,19 @@ export async function writeCommandScript(
 ): Promise<Metafile['outputs']> {
   const [file, chunk] = Object.entries(outputs).find(([, { inputs }]) => 'dist/src/cli/run.js' in inputs) ?? [];
   if (file === undefined || chunk === undefined) throw new Error('no chunk has the command line');
-  const paths = [`./${basename(file)}`, ...shared].map((path) => JSON.stringify(path));
+  const exportsOf = async (path: string): Promise<string[]> =>
+    Object.keys(await import(pathToFileURL(join(out, path)).href));
+  const modules = [
+    { path: `./${basename(file)}`, names: chunk.exports },
+    ...(await Promise.all(shared.map(async (path) => ({ path, names: await exportsOf(path) })))),
+  ];
+  // A whole namespace as a value would make esbuild define hundreds of getters at each start.
+  const objects = modules.map(
+    ({ path, names }, index) => `'${path}': { ${names.map((name) => `${name}: m${index}.${name}`).join()} }`,
+  );
   const contents = `
-    ${paths.map((path, index) => `import * as module${index} from ${path};`).join('')}
-    export { runInProcess } from ${paths[0]};
-    export const modules = { ${paths.map((path, index) => `${path}: module${index}`).join()} };`;
+    ${modules.map(({ path }, index) => `import * as m${index} from '${path}';`).join('')}
+    export const runInProcess = m0.runInProcess, modules = () => ({ ${objects.join()} });`;
   const { outputFiles, metafile } = await build({
     stdin: { contents, resolveDir: out },
     bundle: true,

@@ -19,7 +19,7 @@ type RunScript = (
   require: (name: string) => unknown,
   meta: ImportMeta,
   load: (path: string) => Promise<unknown>,
-) => { readonly runInProcess: typeof runInProcess; readonly modules: Modules };
+) => { readonly runInProcess: typeof runInProcess; readonly modules: () => Modules };
 
 const SCRIPT = join(import.meta.dirname, 'command-line.cjs');
 const CACHES = join(import.meta.dirname, '../.compile-cache');
@@ -36,7 +36,7 @@ export function loadCommandLine(name: string): { runInProcess: typeof runInProce
     process.getBuiltinModule,
     import.meta,
     async (path) => {
-      await (shared ??= share(modules));
+      await (shared ??= share(modules()));
       return import(path);
     },
   );

@@ -58,15 +58,6 @@ function topicText(program: Command, [title, verbs]: (typeof topics)[number]): s
   return `${title}:\n${rows.join('\n')}\n\n\`runnel help <command>\` shows its options and an example.\n`;
 }
 
-/**
- * Returns the first word of the commands that `help` needs for these arguments, or undefined if it needs none. The empty
- * word stands for all commands.
- */
-export function wordOfHelp(args: readonly string[]): string | undefined {
-  const [word, ...rest] = meantWords(args.filter((arg) => arg !== '--json').map((arg) => arg.toLowerCase()));
-  return topics.some((topic) => topic[2] === word) || rest.some((arg) => arg.startsWith('-')) ? '' : word;
-}
-
 /** Gives the program its short help and the command `help`, once it has all other commands. */
 export function addHelp(program: Command, out: (text: string) => void): void {
   const wholeHelp = program.helpInformation.bind(program);

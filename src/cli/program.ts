@@ -4,7 +4,8 @@ import { packageVersion } from '../adapters/process/version.ts';
 import type { VerbName } from '../features/all/contract.ts';
 import { addConnectionOptions } from './connection.ts';
 import { listsOf } from './entries.ts';
-import { addHelp, wordOfHelp } from './help-command.ts';
+import { meantWords } from './guesses.ts';
+import { addHelp } from './help-command.ts';
 import { createLocalVerb, type LocalCall, type LocalVerb } from './local/local-verbs.ts';
 import type { Surroundings } from './main.ts';
 import type { Confirm } from './reading-check.ts';
@@ -54,10 +55,16 @@ export function createProgram(output: OutputConfiguration): Command {
 }
 
 /** Returns the commands that a command line needs, given its words from the command on. */
-export function commandsFor([first, ...rest]: readonly string[]): readonly string[] {
-  const word = first === 'help' ? wordOfHelp(rest) : first;
+export function commandsFor(words: readonly string[]): readonly string[] {
+  const isHelp = words[0] === 'help';
+  const [word, ...rest] = isHelp
+    ? meantWords(words.slice(1).flatMap((each) => (each === '--json' ? [] : each.toLowerCase())))
+    : words;
   if (word === undefined) return [];
-  const named = ALL_COMMANDS.filter((words) => words === word || words.startsWith(`${word} `));
+  // `help <command> --all` lists every command.
+  if (isHelp && rest.includes('--all')) return ALL_COMMANDS;
+  const inTopic = isHelp ? topics.find((topic) => topic[2] === word)?.[1] : undefined;
+  const named = ALL_COMMANDS.filter((each) => each === word || each.startsWith(`${word} `) || inTopic?.includes(each));
   // For an unknown word, commander suggests the most similar of all commands.
   return named.length > 0 ? named : ALL_COMMANDS;
 }

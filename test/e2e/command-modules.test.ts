@@ -45,7 +45,7 @@ it('`runnel getinfo` loads only these modules', async () => {
 
 it.each([
   ['getinfo', '--json'],
-  ['help'],
+  ['help', 'channels'],
   ['channels'],
   ['balance'],
   ['invoice', '1000', '--description', 'coffee'],
