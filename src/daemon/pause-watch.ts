@@ -109,11 +109,16 @@ export class PauseWatch {
     this.#logged[state] = { atMs: to.atMs, numSkipped: 0 };
     const fields = { pauseMs: Math.round(pauseMs), cpuMs: Math.round(cpuMs), ...(numSkipped > 0 && { numSkipped }) };
     const paused = `the event loop paused for ${fields.pauseMs} ms`;
-    // An activity's time would include the wait, which may have nothing to do with it.
-    if (state === 'waiting')
-      return this.#logger.info(fields, `${paused}: the process was suspended, or waited for the disk or for a CPU`);
-    const causes = this.#times
-      .totals()
+    const totals = this.#times.totals();
+    if (state === 'waiting') {
+      // The whole wait may have fallen into one activity, so only the rest of its time is certainly its work.
+      const [name, durationMs = 0] = totals[0] ?? [];
+      const workedMs = Math.round(durationMs - (pauseMs - cpuMs));
+      const also = workedMs >= MIN_COUNTED_MS ? `; ${name} worked for at least ${workedMs} ms of the pause` : '';
+      const waited = 'the process was suspended, or waited for the disk or for a CPU';
+      return this.#logger.info(fields, `${paused}: ${waited}${also}`);
+    }
+    const causes = totals
       .filter(([, durationMs]) => durationMs >= MIN_SHARE * pauseMs)
       .map(([name, durationMs]) => `${name} (${Math.round(durationMs)} ms)`);
     this.#logLater = () => {

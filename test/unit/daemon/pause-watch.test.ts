@@ -86,6 +86,11 @@ test('a suspension is no pause while the node is idle, and has no cause while it
   expect(await watch.metrics()).toContain('runnel_event_loop_pause_seconds_sum{state="waiting"} 5.02');
 });
 
+test('on a machine that is short of CPU time, an activity is named with the time that it certainly worked', async () => {
+  during('a block', () => void (work(700), (times.nowMs += 2_000)));
+  expect((await logged())[0]).toMatch(/^info .* or for a CPU; a block worked for at least 700 ms of the pause$/);
+});
+
 test('every long pause is counted, and one a minute is logged', async () => {
   const all: string[] = [];
   for (const restMs of [0, 0, 0, 60_000]) {
