@@ -9,6 +9,7 @@ import { probeRecord } from '../../../../../src/lightning/payments/sending/payme
 import { planKeysend } from '../../../../../src/lightning/payments/sending/payment-request.ts';
 import { PaymentSender } from '../../../../../src/lightning/payments/sending/payment-sender.ts';
 import { requestBeside, searchRoutes } from '../../../../../src/lightning/payments/sending/search-routes.ts';
+import { SearchBudget } from '../../../../../src/lightning/routing/search/search-budget.ts';
 import { fake, fakeRows, fakeTurn, filled, thrownBy, type Fake } from '../../../../harness/fakes.ts';
 
 const peer = hexOf(signerOf('bob').node.nodeId);
@@ -483,7 +484,7 @@ describe('the search for routes', () => {
       { shortChannelId: -1n, amountMsat: 1_000n },
     ];
     expect(search([], { parts: [{ route }, { route, outcome: {} }] }).calls).toMatchObject([
-      [{ amountMsat: 4_000n, maxFeeMsat: 20n, reserved }, 2],
+      [{ amountMsat: 4_000n, maxFeeMsat: 20n, reserved }, 2, expect.any(SearchBudget)],
     ]);
     expect(requestBeside(fake({ amountMsat: 5_000n, maxFeeMsat: 50n }), [route, route]).maxFeeMsat).toBe(0n);
   });
