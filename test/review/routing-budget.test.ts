@@ -14,11 +14,11 @@ import { localChannel, nodeNamed } from '../harness/graph/graph.ts';
 const [SIZE, STEPS] = [400, 150_000];
 
 /** We reach the crafted network through Bob. Carol is behind him, and the network seems to lead to her too. */
-function routerBeside(name: string, size = SIZE): Router {
+function routerBeside(name: string, size = SIZE, own = [localChannel(1n, 'bob')]): Router {
   const rows = rowsOf((connect) => {
     connect(nodeNamed('bob'), 'entry');
-    connect(nodeNamed('bob'), 'honest', { feeBaseMsat: 150_000, cltvExpiryDelta: 144 });
-    connect('honest', 'carol', { feeBaseMsat: 150_000, cltvExpiryDelta: 144, isOneWay: true });
+    connect(nodeNamed('bob'), 'honest', { feeBaseMsat: 100_000, cltvExpiryDelta: 144 });
+    connect('honest', 'carol', { feeBaseMsat: 100_000, cltvExpiryDelta: 144, isOneWay: true });
     connect('exit', 'carol', { cltvExpiryDelta: 2_010, isOneWay: true });
     CRAFTED_NETWORKS[name]!.build(connect, size);
   });
@@ -27,7 +27,7 @@ function routerBeside(name: string, size = SIZE): Router {
     chainHash: new Uint8Array(32),
     graph: addRows(new ChannelGraph(), rows),
     liquidity: new MissionControl(new VirtualClock(1e12)),
-    localChannels: () => [localChannel(1n, 'bob')],
+    localChannels: () => own,
   });
 }
 
@@ -45,6 +45,16 @@ describe.each(Object.entries(CRAFTED_NETWORKS))('a network with %s', (name, { in
     const budget = new SearchBudget(STEPS);
     expect(router.findParts({ ...TERMS, payee: idOf('carol') }, maxParts, budget).found).toBe(true);
     expect(budget.spent).toBeLessThan(1.3 * STEPS);
+  });
+
+  it('does not hide an honest payee from a payment that needs several parts', () => {
+    const small = [1n, 2n, 3n].map((id) => localChannel(id, 'bob', { spendableMsat: 40_000_000n }));
+    const result = routerBeside(name, SIZE, small).findParts(
+      { ...TERMS, payee: idOf('carol') },
+      16,
+      new SearchBudget(STEPS),
+    );
+    expect(result.found).toBe(true);
   });
 });
 

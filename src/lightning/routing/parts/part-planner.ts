@@ -1,4 +1,5 @@
 import type { SearchGraph } from '../graph/search-graph.ts';
+import type { DistanceRequest, ShortestWay } from '../search/distance-search.ts';
 import { pricePath } from '../search/path.ts';
 import type { SearchLimits } from '../search/search-limits.ts';
 import { FlowAllocation, pricePathWithin, startOf, type Part, type Placement } from './flow-allocation.ts';
@@ -44,6 +45,7 @@ export class PartPlanner {
   readonly #units: number;
   /** Each block costs this much more, once a path was too slow. */
   #blockPrice = 0;
+  #ignoresDiscounts = false;
 
   constructor(graph: SearchGraph, limits: SearchLimits, maxParts: number) {
     this.#graph = graph;
@@ -118,10 +120,10 @@ export class PartPlanner {
   /** Finds the path on which one more unit costs least, given all others, if that is less than `atMost`. */
   #findPath(atMost: number): readonly number[] | undefined {
     if (atMost <= 0 || this.#graph.budget.isSpent) return undefined;
-    const { workspace, payee } = this.#graph;
+    const { payee } = this.#graph;
     const { prices, maxAmount, maxCltvDelta } = this.#limits;
     for (let left = SLOW_PATHS; left > 0; left--) {
-      const shortest = workspace.distances.cost.runFromBothEnds(this.#graph, {
+      const shortest = this.#search({
         amount: this.#unit,
         maxAmount,
         ceiling: this.#unit,
@@ -145,6 +147,20 @@ export class PartPlanner {
       this.#blockPrice = 4 * this.#blockPrice + (slow?.cost ?? 0) / maxCltvDelta + 1;
     }
     return undefined;
+  }
+
+  /**
+   * A plan needs many searches, and crafted discounts can make one of them cost the whole budget. After a search that
+   * takes too long, we look for paths as if there were no discounts. Their fees still have them.
+   */
+  #search(request: DistanceRequest): ShortestWay | undefined {
+    const { budget, workspace } = this.#graph;
+    const search = (): ShortestWay | undefined =>
+      workspace.distances.cost.runFromBothEnds(this.#graph, { ...request, ignoresDiscounts: this.#ignoresDiscounts });
+    if (this.#ignoresDiscounts) return search();
+    const [shortest, isSpent] = budget.withShare(1 / 4, () => [search(), budget.isSpent] as const);
+    this.#ignoresDiscounts = isSpent;
+    return isSpent ? search() : shortest;
   }
 
   /**
