@@ -2,8 +2,9 @@ import * as fc from 'fast-check';
 import { toString } from 'uint8arrays';
 import { describe, expect, test } from 'vitest';
 import * as features from '../../../../protocols/wire/features.ts';
+import { missingRequired } from '../../../../protocols/wire/required-features.ts';
 
-const { encodeFeatureBits, encodeFeatures, missingDependencies, missingRequired } = features;
+const { encodeFeatureBits, encodeFeatures, missingDependencies } = features;
 
 describe('feature bitfields', () => {
   test('hold the bits that were set, in the fewest bytes', async () => {
