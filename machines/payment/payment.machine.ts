@@ -116,6 +116,11 @@ const end = [
   { guard: not('mayRetry'), target: 'failing', actions: ['notePartFailure', 'noteEnd'] },
 ] as const;
 
+const cancel = [
+  { guard: 'isNothingOut', target: 'failed', actions: 'noteCanceled' },
+  { target: 'failing', actions: 'noteCanceled' },
+] as const;
+
 /**
  * The statechart of an outgoing payment. It finds routes for one or more parts (MPP), sends the parts and waits for the
  * results. If a part fails, its amount is retried while the other parts stay in flight. There is one actor per payment
@@ -220,6 +225,7 @@ export const paymentMachine = setup({
         search: { actions: 'findFirstRoutes' },
         routesFound: { target: 'sending', actions: 'sendParts' },
         routeGiven: { target: 'guided', actions: 'sendParts' },
+        cancel,
         channelFull: { target: 'queued', actions: 'awaitChannel' },
         routeBusy: { target: 'queued', actions: 'awaitRoute' },
         noRoute: [
@@ -238,10 +244,7 @@ export const paymentMachine = setup({
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
-        cancel: [
-          { guard: 'isNothingOut', target: 'failed', actions: 'noteCanceled' },
-          { target: 'failing', actions: 'noteCanceled' },
-        ],
+        cancel,
         giveUp: [
           { guard: and([not('isNothingOut'), 'isRouteBusy']), target: 'failing', actions: 'noteBusy' },
           { guard: not('isNothingOut'), target: 'failing', actions: 'noteFull' },

@@ -4,6 +4,7 @@ import type { PaymentEffect, PaymentEvent, PaymentPart } from '../../../../machi
 import type { Route } from '../../../../machines/payment/route.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
+import { MAX_SEARCH_STEPS, SearchBudget } from '../../routing/search/search-budget.ts';
 import { Budgets } from '../budgets/budgets.ts';
 import { stillInFlight } from '../errors.ts';
 import { paymentChange } from '../money-changes.ts';
@@ -23,21 +24,37 @@ import type { PaymentPlan } from './payment-request.ts';
 import { giveUp, searchRoutes } from './search-routes.ts';
 import type { PaymentSenderOptions } from './sender-options.ts';
 
+/**
+ * Once the searches of a turn have taken this many steps, further payments stay in the state `routing` until the next
+ * turn. One message of a peer can fail hundreds of HTLCs, and each of their payments then searches again.
+ */
+export const SEARCH_STEPS_PER_TURN = MAX_SEARCH_STEPS / 3;
+const NEXT_TURN = Symbol();
+const SEARCHED_TOO_LATE: PaymentEvent = {
+  type: 'noRoute',
+  failure: {
+    code: 'timeout',
+    message: 'the payment timed out while it waited for the route searches of other payments',
+  },
+};
+
 /** Sends this node's payments, and tracks them while they are in flight. */
 export class PaymentSender {
   readonly #options: PaymentSenderOptions;
   readonly #live = new LivePayments();
   readonly #touched = new Set<LivePayment>();
   readonly #written = new Map<string, StoredPayment>();
+  readonly #timers: Tasks;
   readonly #queue: PaymentQueue;
   readonly #busy: BusyHops;
+  #stepsInTurn = 0;
   readonly parts: PartSender;
   readonly budgets: Budgets;
 
   constructor(options: PaymentSenderOptions) {
     this.#options = options;
-    const timers = new Tasks(options.clock, options.later);
-    this.#queue = new PaymentQueue(timers, (payment, channel) =>
+    this.#timers = new Tasks(options.clock, options.later);
+    this.#queue = new PaymentQueue(this.#timers, (payment, channel) =>
       this.#send(payment, giveUp(options.directory, channel)),
     );
     this.#busy = new BusyHops(options.clock, new Tasks(options.clock, options.later));
@@ -101,8 +118,8 @@ export class PaymentSender {
   /** Returns the payment if it would make further attempts. A later payment of the same hash has another index. */
   retrying(paymentHash: Uint8Array, paymentIndex: number | undefined): LivePayment | undefined {
     const payment = this.#live.get(hashKey(paymentHash));
-    const isRetrying = payment?.actor.state === 'waiting' || payment?.actor.state === 'queued';
-    return isRetrying && payment.paymentIndex === paymentIndex ? payment : undefined;
+    const isRetrying = ['waiting', 'queued', 'routing'].includes(payment?.actor.state ?? '');
+    return isRetrying && payment?.paymentIndex === paymentIndex ? payment : undefined;
   }
 
   cancel(paymentHash: Uint8Array, paymentIndex: number | undefined): void {
@@ -139,14 +156,15 @@ export class PaymentSender {
 
   /**
    * Runs at the start of a turn, and follows up on requests from earlier turns that got no response.
-   * - An unanswered route search is repeated.
+   * - A route search that did not fit into its turn runs now.
    * - For an unanswered HTLC request, we check whether the channel has offered the HTLC. Every onion is unique, so we
    *   recognize the HTLC by the hash of its onion.
    */
   reconcile(): void {
     for (const payment of this.#live.asking()) {
-      if (payment.actor.state === 'routing') this.#send(payment, { type: 'search' });
-      else this.parts.reconcile(payment);
+      if (payment.actor.state !== 'routing') this.parts.reconcile(payment);
+      else if (this.#options.clock.now() >= payment.actor.data.deadlineMs) this.#send(payment, SEARCHED_TOO_LATE);
+      else if (this.#maySearch()) this.#send(payment, { type: 'search' });
     }
   }
 
@@ -156,6 +174,7 @@ export class PaymentSender {
 
   /** Resumes one queued payment whose wait for a free HTLC slot is over. Returns false if no payment is ready. */
   continueQueued(): boolean {
+    if (this.hasQueued && !this.#maySearch()) return false;
     const queued = this.#queue.takeNext((slot) => this.#options.directory.fullChannels(slot));
     const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
@@ -176,6 +195,7 @@ export class PaymentSender {
 
   persist(): void {
     const { store, purchases, clock } = this.#options;
+    this.#stepsInTurn = 0;
     if (this.#touched.size > 0) this.#written.clear();
     for (const payment of this.#touched) {
       const { actor } = payment;
@@ -202,6 +222,7 @@ export class PaymentSender {
 
   reset(): void {
     this.stop();
+    this.#stepsInTurn = 0;
     this.#live.clear();
     this.#touched.clear();
     this.#written.clear();
@@ -221,6 +242,7 @@ export class PaymentSender {
       // We do not store which channel the payment was waiting for, so we queue the payment under the dummy channel id
       // 0. That dummy channel is never full, so the next turn dequeues the payment and searches for a route again.
       if (row.state === 'queued') this.#queue.add(0n, payment);
+      if (row.state === 'routing') this.#requestTurn();
     }
   }
 
@@ -269,7 +291,7 @@ export class PaymentSender {
   #perform(payment: LivePayment, effect: PaymentEffect): void {
     switch (effect.type) {
       case 'findRoutes':
-        this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst), this.#busy));
+        if (this.#maySearch()) this.#search(payment, effect.isFirst);
         return;
       case 'awaitChannel':
         if (this.#queue.size < MAX_QUEUED) this.#queue.add(effect.shortChannelId, payment, effect.slot);
@@ -292,6 +314,25 @@ export class PaymentSender {
           event: effect.event,
         });
     }
+  }
+
+  #search(payment: LivePayment, isFirst: boolean): void {
+    const budget = new SearchBudget();
+    const event = searchRoutes(this.#options, payment, this.#busyChannels(isFirst), this.#busy, budget);
+    this.#stepsInTurn += budget.spent;
+    this.#send(payment, event);
+  }
+
+  /** If this turn has no room for a search, another turn follows. */
+  #maySearch(): boolean {
+    if (this.#stepsInTurn < SEARCH_STEPS_PER_TURN) return true;
+    this.#requestTurn();
+    return false;
+  }
+
+  /** The timer's callback runs in a turn, which begins with `reconcile`. */
+  #requestTurn(): void {
+    if (this.#timers.timeOf(NEXT_TURN) === undefined) this.#timers.after(0, () => {}, NEXT_TURN);
   }
 
   /**

@@ -19,7 +19,7 @@ import {
   type RouteRequest,
 } from '../../routing/route-request.ts';
 import type { Router } from '../../routing/router.ts';
-import { SearchBudget } from '../../routing/search/search-budget.ts';
+import type { SearchBudget } from '../../routing/search/search-budget.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 import type { BusyHops } from './busy-hops.ts';
 import type { LivePayment } from './live-payment.ts';
@@ -60,6 +60,7 @@ export function searchRoutes(
   payment: LivePayment,
   busyFor: (slot: SlotKind) => readonly bigint[],
   busyHops: Pick<BusyHops, 'exclusionsOf' | 'avoidedIn'>,
+  budget: SearchBudget,
 ): PaymentEvent {
   const { search } = payment;
   const { data } = payment.actor;
@@ -69,7 +70,6 @@ export function searchRoutes(
     // A node may be reported as offline falsely, so we still try it if no route avoids it.
     const nodes = offlineNodes(data).filter((id) => id !== rest.payee);
     const around = nodes.length === 0 ? undefined : without(rest, { nodes });
-    const budget = new SearchBudget();
     const avoiding = around && budget.withShare(1 / 2, () => router.findParts(around, maxParts, budget));
     const [request, plain] =
       around && avoiding?.found ? [around, avoiding] : [rest, router.findParts(rest, maxParts, budget)];

@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts
 import { PaymentQueue } from '../../../../../src/lightning/payments/sending/payment-queue.ts';
 import { probeRecord } from '../../../../../src/lightning/payments/sending/payment-record.ts';
 import { planKeysend } from '../../../../../src/lightning/payments/sending/payment-request.ts';
-import { PaymentSender } from '../../../../../src/lightning/payments/sending/payment-sender.ts';
+import { PaymentSender, SEARCH_STEPS_PER_TURN } from '../../../../../src/lightning/payments/sending/payment-sender.ts';
 import { requestBeside, searchRoutes } from '../../../../../src/lightning/payments/sending/search-routes.ts';
 import { SearchBudget } from '../../../../../src/lightning/routing/search/search-budget.ts';
 import { fake, fakeRows, fakeTurn, filled, thrownBy, type Fake } from '../../../../harness/fakes.ts';
@@ -98,6 +98,56 @@ function setUp() {
   const rowOf = (seed: number) => store.get(planOf(seed).paymentHash);
   return { payments, options, clock, turn, world, store, offers, told, money, commit, pay, sent, rowOf };
 }
+
+describe('payments whose searches are hard', () => {
+  /** Each search takes half of a turn's steps. */
+  function hardSearches() {
+    const all = setUp();
+    const { payments, options, clock, world, commit } = all;
+    const findParts = vi.fn((_request, _maxParts, budget) => (budget.spend(SEARCH_STEPS_PER_TURN / 2), world.result));
+    options.router.findParts = findParts;
+    const states = (...seeds: number[]) => seeds.map((seed) => all.rowOf(seed).state);
+    const nextTurn = () => {
+      expect(clock.nextDueMs).toBe(clock.now());
+      clock.advance(0);
+      payments.reconcile();
+      commit();
+    };
+    return { ...all, findParts, states, nextTurn };
+  }
+
+  it('search in several turns when one message fails them all', () => {
+    const { payments, sent, commit, world, offers, findParts, states, nextTurn } = hardSearches();
+    const seeds = [1, 2, 3, 4, 5];
+    for (const seed of seeds) sent(seed);
+    findParts.mockClear();
+    Object.assign(world, { result: noRoute(), retry: true });
+    for (const seed of seeds) payments.parts.returned(htlc(seed), 'temporary_channel_failure');
+    commit();
+    expect(states(...seeds)).toEqual(['failed', 'failed', 'routing', 'routing', 'routing']);
+    nextTurn();
+    expect(findParts).toHaveBeenCalledTimes(4);
+    nextTurn();
+    expect([states(...seeds), offers.length]).toEqual([seeds.map(() => 'failed'), seeds.length]);
+  });
+
+  it('can be canceled, time out, and survive a discarded turn while they wait', () => {
+    const { payments, pay, commit, clock, rowOf, states, nextTurn, world } = hardSearches();
+    world.result = noRoute();
+    for (const seed of [1, 2, 3, 4, 5, 6]) pay(seed);
+    commit();
+    payments.cancel(planOf(3).paymentHash, undefined);
+    commit();
+    expect(rowOf(3).data.failure.code).toBe('canceled');
+    payments.reset();
+    nextTurn();
+    expect(states(4, 5, 6)).toEqual(['failed', 'failed', 'routing']);
+    clock.advance(rowOf(6).data.deadlineMs - clock.now());
+    payments.reconcile();
+    commit();
+    expect(rowOf(6).data.failure.code).toBe('timeout');
+  });
+});
 
 describe('a payment', () => {
   it('is stored, published and reported once for each change, and then leaves memory', () => {
@@ -389,6 +439,7 @@ describe('the search for routes', () => {
       fake(payment),
       (slot) => (slot === 'any' ? full : [...full, ...fullOfOutputs]),
       { exclusionsOf: () => [], avoidedIn: () => [], ...hops },
+      new SearchBudget(),
     );
     return { event: fake(event), calls: findParts.mock.calls };
   }
