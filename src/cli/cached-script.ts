@@ -24,12 +24,12 @@ type RunScript = (
 const SCRIPT = join(import.meta.dirname, 'command-line.cjs');
 const CACHES = join(import.meta.dirname, '../.compile-cache');
 
-/** Each `name` has its own cache. `saveCache` writes it if it is missing, or comes from another version of Node.js. */
+/** Each `name` has its own cache. `saveCache` writes it if it is missing, is damaged, or comes from another version of Node.js. */
 export function loadCommandLine(name: string): { runInProcess: typeof runInProcess; saveCache(): void } {
   const source = fs.readFileSync(SCRIPT, 'latin1');
   // V8 compares only the length of the source, so the name has the hash from the script's first line.
   const cache = join(CACHES, `${source.slice('// '.length, source.indexOf('\n'))}-${name}`);
-  const cachedData = unlessRefused(() => fs.readFileSync(cache));
+  const cachedData = unlessRefused(() => readCache(cache));
   const script = new Script(source, { filename: SCRIPT, cachedData });
   let shared: Promise<void> | undefined;
   const { runInProcess, modules } = (script.runInThisContext() as RunScript)(
@@ -41,15 +41,28 @@ export function loadCommandLine(name: string): { runInProcess: typeof runInProce
     },
   );
   function saveCache(): void {
-    fs.mkdirSync(CACHES, { recursive: true });
+    if (!ownsProgram()) return;
+    fs.mkdirSync(CACHES, { recursive: true, mode: 0o755 });
     fs.accessSync(CACHES, fs.constants.W_OK);
-    // V8 would crash on a cache that was cut short.
-    const draft = `${cache}.${process.pid}`;
-    fs.writeFileSync(draft, script.createCachedData(), { mode: 0o644, flush: true });
+    const [draft, data] = [`${cache}.${process.pid}`, script.createCachedData()];
+    fs.writeFileSync(draft, Buffer.concat([data, data]), { mode: 0o644 });
     fs.renameSync(draft, cache);
   }
   return { runInProcess, saveCache: () => script.cachedDataRejected !== false && unlessRefused(saveCache) };
 }
+
+/**
+ * V8 crashes on a damaged cache, and to load a module with a checksum would take milliseconds. So the file has the cache
+ * twice. Returns undefined if the two differ.
+ */
+function readCache(path: string): Buffer | undefined {
+  const bytes = fs.readFileSync(path);
+  const first = bytes.subarray(0, bytes.length >> 1);
+  return first.equals(bytes.subarray(first.length)) ? first : undefined;
+}
+
+/** Under `sudo`, a command must leave no files that the owner of a checkout cannot delete for the next build. */
+const ownsProgram = (): boolean => process.geteuid === undefined || process.geteuid() === fs.statSync(SCRIPT).uid;
 
 /** A command also runs without a cache, as for a user who may not write to the installation. */
 function unlessRefused<Result>(useFiles: () => Result): Result | undefined {
@@ -76,5 +89,5 @@ async function share(modules: Modules): Promise<void> {
   for (const url of byUrl.keys()) await import(url);
   hooks.deregister();
   Reflect.deleteProperty(globalThis, 'runnelModules');
-  enableCompileCache(CACHES);
+  if (ownsProgram()) enableCompileCache(CACHES);
 }

@@ -1,6 +1,6 @@
+/** Makes sure that a user knows how a command has read an ambiguous amount, or a link that it cannot follow whole. */
 import { exitStatus, NotDoneError } from './exit.ts';
 import type { Surroundings } from './main.ts';
-/** Makes sure that a user knows how a command has read an ambiguous amount, or a link that it cannot follow whole. */
 import { isYes } from './yes.ts';
 
 /** Resolves if the command may go on in spite of these warnings. */
