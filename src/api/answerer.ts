@@ -52,7 +52,10 @@ export class Answerer<Table extends Methods> {
   async answer(call: MethodCall<keyof Table & string>): Promise<unknown> {
     const built = isLongMethod(call.name) ? new Hangup() : undefined;
     try {
-      if (built !== undefined) await this.#turns.take(call.caller?.id, built);
+      if (built !== undefined) {
+        await this.#turns.take(call.caller?.id, built);
+        if (call.hangup.hasHappened) throw new RunnelError('request_abandoned', 'the caller has disconnected');
+      }
       const { output: schema } = this.#contract[call.name] as Methods[string];
       const output = await this.run(call);
       return longListsOf(output).length === 0

@@ -10,6 +10,7 @@ import { ApiError } from '../../api/errors.ts';
 import { endsLeadership, eventSchemas, type EventType, type NodeEvent, type NodeEvents } from '../../api/events.ts';
 import { eventWithoutFunds } from '../../api/hidden-funds.ts';
 import { gatherInput } from '../../api/http-input.ts';
+import { isLongMethod } from '../../api/long-calls.ts';
 import { jsonBytes, longListsOf, sliced } from '../../api/long-lists.ts';
 import type { MethodSpec } from '../../api/method.ts';
 import { describeApi } from '../../api/openapi.ts';
@@ -94,7 +95,7 @@ export async function createApiServer(
     clock,
   });
   const { app } = server;
-  for (const name of methodNames) addRoute(app, name, answerer);
+  for (const name of methodNames) addRoute(app, name, answerer, limited);
   // Few nodes are ever asked for the description, and making it takes time and memory.
   let description: unknown;
   app.get(
@@ -150,7 +151,12 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 }
 
 /** Offers a method of the contract as an HTTP route. */
-function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answerer<Contract>, 'answer'>): void {
+function addRoute(
+  app: FastifyInstance,
+  name: MethodName,
+  answerer: Pick<Answerer<Contract>, 'answer'>,
+  limited: LimitedTokens,
+): void {
   const spec: MethodSpec = contract[name];
   app.route({
     method: spec.http.method,
@@ -162,6 +168,8 @@ function addRoute(app: FastifyInstance, name: MethodName, answerer: Pick<Answere
       reply.raw.on('close', () => hangup.announce());
       const { json, problems } = gatherInput(spec, request);
       const output = await answerer.answer({ name, json, problems, caller: request.caller, hangup });
+      // A token may have queued many such calls before it was revoked.
+      if (isLongMethod(name) && request.caller !== undefined) limited.valid(request.caller.id);
       if (longListsOf(output).length === 0) return output;
       return reply.type('application/json; charset=utf-8').send(await sliced(jsonBytes(output as object)));
     },
