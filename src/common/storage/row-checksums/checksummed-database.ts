@@ -9,15 +9,15 @@
 import type { Logger } from '../../logging.ts';
 import { atOnce, inSlices, type Steps } from '../../runtime/slices.ts';
 import type { Tasks } from '../../runtime/tasks.ts';
-import { crcOf } from '../checksum.ts';
 import { reportDamage } from '../damaged-rows.ts';
 import { atomically, StorageError, type Database, type Migration, type SqlParameter } from '../database.ts';
 import { damagedError, UndoneWriteError } from '../errors.ts';
 import { hasTable } from '../last-commit.ts';
 import { isUpToDate } from '../migrations.ts';
+import { changesIn, writeChecksums } from './changed-rows.ts';
 import { correct, isReported } from './correct-row.ts';
-import { CHECKSUM_TABLES, CoveredTables, IS_NOTED, LAZY, type ChecksumRules } from './covered-table.ts';
-import { causeOf, ENTRY_ID, findDamage, findSuspects, orphansOf, suspectsAt } from './find-damage.ts';
+import { CHECKSUM_TABLES, CoveredTables, type ChecksumRules } from './covered-table.ts';
+import { causeOf, findDamage, findSuspects, orphansOf, suspectsAt } from './find-damage.ts';
 import { dropChecksums, namesOf, triggersOf } from './triggers.ts';
 
 /** The first check comes early, since the start has left out the lazy rows. */
@@ -25,30 +25,6 @@ const [FIRST_CHECK_MS, CHECK_INTERVAL_MS] = [60_000, 60 * 60_000];
 const UPDATED = /^\s*UPDATE (?:OR \w+ )?(\w+)/;
 const INSERTED = /^\s*INSERT INTO (\w+)/;
 const WRITES = /^\s*(?:INSERT|UPDATE|DELETE|REPLACE|WITH)\b/;
-
-const HAS_NOTED_KEY = '(c.k0_u64, c.k1_u64, c.k2_u64) = (n.k0_u64, n.k1_u64, n.k2_u64)';
-/** Only the first note of a row has the bytes that its stored checksum covers. */
-const UPDATED_ROWS = `SELECT note, old, coalesce(
-    (SELECT checksum FROM row_checksums c WHERE c.list = n.list AND ${HAS_NOTED_KEY}),
-    (SELECT checksum FROM row_checksums c WHERE c.list = n.list || '${LAZY}' AND ${HAS_NOTED_KEY})) AS checksum
-  FROM (SELECT min(rowid) AS note, * FROM changed_rows GROUP BY list, k0_u64, k1_u64, k2_u64) n WHERE old NOT NULL`;
-const NOTED_ENTRY = `SELECT n.list AS name, ${ENTRY_ID} AS id FROM changed_rows n
-  LEFT JOIN row_checksums c ON c.list IN (n.list, n.list || '${LAZY}') AND ${HAS_NOTED_KEY} WHERE n.rowid = ?`;
-
-interface UpdatedRow {
-  readonly note: number;
-  readonly old: Uint8Array;
-  readonly checksum: number | null;
-}
-
-interface Changes {
-  /** The tables that have changed. */
-  readonly names: readonly string[];
-  /** The rows that did not match their entries before their first update. `note` is a rowid of `changed_rows`. */
-  readonly damaged: readonly { readonly note: number; readonly id: string; readonly difference: number }[];
-  /** The tables in which a row was written that should have had an entry. */
-  readonly withoutEntry: readonly string[];
-}
 
 export class ChecksummedDatabase implements Database {
   readonly path: string;
@@ -121,7 +97,7 @@ export class ChecksummedDatabase implements Database {
       return this.#inner.transaction(() => {
         const result = work();
         if (!this.#isNoting) return result;
-        const changed = this.#changed();
+        const changed = changesIn(this);
         suspects = [
           ...changed.damaged.map(({ id }) => id).filter((id) => !this.#uncorrected.has(id)),
           ...[...this.#missed].flatMap((name) => this.#orphansOf(name)),
@@ -129,7 +105,7 @@ export class ChecksummedDatabase implements Database {
           ...[...new Set(changed.withoutEntry)].flatMap((name) => this.#orphansOf(name, true)),
         ];
         if (suspects.length > 0) throw new UndoneWriteError();
-        this.#writeChecksums(changed);
+        writeChecksums(this.#inner, this.#tables, changed);
         return result;
       });
     } finally {
@@ -166,7 +142,7 @@ export class ChecksummedDatabase implements Database {
     inner.transaction(() => {
       dropChecksums(inner);
       inner.execute(CHECKSUM_TABLES + script);
-      this.#writeChecksums({ names: present, damaged: [] });
+      writeChecksums(inner, tables, { names: present, damaged: [] });
     });
     this.#isNoting = true;
   }
@@ -225,53 +201,9 @@ export class ChecksummedDatabase implements Database {
         const script = isCorrected ? this.#tables.rules[damage.id[0]]?.afterCorrection : undefined;
         if (script !== undefined) this.#inner.execute(script);
       }
-      this.#writeChecksums(this.#changed());
+      writeChecksums(this.#inner, this.#tables, changesIn(this));
       return found;
     });
     for (const { damage, isCorrected } of reports) reportDamage(this, damage.id, causeOf(damage), isCorrected, true);
-  }
-
-  #changed(): Changes {
-    const names = namesOf(this, 'SELECT DISTINCT list AS name FROM changed_rows');
-    const damaged: Changes['damaged'][number][] = [];
-    const withoutEntry: string[] = [];
-    if (names.length === 0) return { names, damaged, withoutEntry };
-    for (const { note, old, checksum } of this.all<UpdatedRow>(UPDATED_ROWS)) {
-      const difference = checksum === null ? undefined : crcOf(old) ^ checksum;
-      if (difference === 0) continue;
-      const [{ name, id }] = this.all<{ name: string; id: string }>(NOTED_ENTRY, note) as [
-        { name: string; id: string },
-      ];
-      if (difference === undefined) withoutEntry.push(name);
-      else damaged.push({ note, id, difference });
-    }
-    return { names, damaged, withoutEntry };
-  }
-
-  #writeChecksums({ names, damaged }: Omit<Changes, 'withoutEntry'>): void {
-    // A row that could not be corrected goes on failing its checksum, since a write may have left its damage in place.
-    const differences = new Map(damaged.map(({ note, difference }) => [note, difference]));
-    const inner = this.#inner;
-    if (names.length === 0) return;
-    const checksums = names.flatMap((name) => {
-      const table = this.#tables.get(name);
-      const sql = `SELECT c.note, ${table.isLazy} AS is_lazy, ${table.bytes} AS bytes
-        FROM (SELECT min(rowid) AS note, k0_u64, k1_u64, k2_u64 FROM changed_rows WHERE list = '${name}' GROUP BY k0_u64, k1_u64, k2_u64) c
-        CROSS JOIN ${name} t ON ${table.hasKeyOfEntry} WHERE ${table.isCovered()}`;
-      return inner
-        .all<{ note: number; is_lazy: number; bytes: Uint8Array | null }>(sql)
-        .map(({ note, is_lazy: isLazy, bytes }) => [
-          note,
-          isLazy ? LAZY : '',
-          crcOf(bytes ?? '') ^ (differences.get(note) ?? 0),
-        ]);
-    });
-    inner.run(`DELETE FROM row_checksums WHERE ${IS_NOTED}`);
-    inner.run(
-      `INSERT INTO row_checksums SELECT list || (value ->> 1), k0_u64, k1_u64, k2_u64, value ->> 2
-         FROM json_each(?) CROSS JOIN changed_rows c ON c.rowid = value ->> 0`,
-      JSON.stringify(checksums),
-    );
-    inner.run('DELETE FROM changed_rows');
   }
 }

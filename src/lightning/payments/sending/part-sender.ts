@@ -102,6 +102,10 @@ export class PartSender {
     return true;
   }
 
+  has(htlc: HtlcLocation): boolean {
+    return this.#live.byHtlc(htlc) !== undefined;
+  }
+
   fulfilled(
     htlc: HtlcLocation,
     paymentPreimage: Uint8Array,

@@ -302,7 +302,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
       case 'htlcFulfilled': {
         const htlc = { channelIndex, id: notice.htlc.id };
         const { paymentPreimage, attribution, fulfillmentPayload } = notice;
-        if (circuits.fulfilled(htlc, paymentPreimage, attribution, fulfillmentPayload)) return;
+        // The circuits would search the database for an HTLC that they do not know.
+        if (!payments.has(htlc) && circuits.fulfilled(htlc, paymentPreimage, attribution, fulfillmentPayload)) return;
         payments.fulfilled(htlc, paymentPreimage, attribution, fulfillmentPayload);
         this.watch.tell({ type: 'fulfilled', outgoing: htlc, paymentPreimage });
         return;

@@ -251,6 +251,18 @@ describe('more damage', () => {
     expect(dump(file)).toEqual(damaged);
   });
 
+  it('outlasts a transaction that writes its row twice', () => {
+    const { file, database, reports } = filled();
+    flip(file, 'utxos', 'amount_sat', '123', "txid = 'aa'");
+    const write = () =>
+      database.transaction(() =>
+        ['one', 'two'].map((note) => database.run("UPDATE utxos SET note = ? WHERE txid = 'aa'", note)),
+      );
+    expect(write).toThrow('its row was damaged');
+    write();
+    expect(opened(file).reports).toEqual(reports);
+  });
+
   it('fails only the first write of its row, and outlasts the second', () => {
     const { file, database, reports } = filled();
     flip(file, 'utxos', 'amount_sat', '123', "txid = 'aa'");
