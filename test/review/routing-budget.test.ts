@@ -91,3 +91,23 @@ it('a diagnosis has only what the failed search has left, and names no cause tha
   expect(causeWith(false)).toContain('every route costs more than the fee limit');
   expect(causeWith(true)).toBe('every path that can carry it breaks a limit on fees, time lock or hops');
 });
+
+it('a hub with 4,500 small channels can plan a payment that needs a dozen of them', () => {
+  const indexes = Array.from({ length: 4_500 }, (_, index) => index);
+  const rows = rowsOf((connect) => {
+    for (const index of indexes)
+      connect(`peer ${index}`, `middle ${index % 20}`, { feeBaseMsat: 1_000 + (index % 97) });
+    for (const index of indexes.slice(0, 20)) connect(`middle ${index}`, 'carol');
+  });
+  const usual = { ...localChannel(1n, 'bob'), spendableMsat: 10_000_000n };
+  const own = indexes.map((index) => ({ ...usual, shortChannelId: BigInt(index + 1), peer: idOf(`peer ${index}`) }));
+  const router = new Router({
+    self: nodeNamed('alice'),
+    chainHash: new Uint8Array(32),
+    graph: addRows(new ChannelGraph(), rows),
+    liquidity: new MissionControl(new VirtualClock(1e12)),
+    localChannels: () => own,
+  });
+  const request = { ...TERMS, amountMsat: 100_000_000n, maxFeeMsat: 1_000_000n, payee: idOf('carol') };
+  expect(router.findParts(request, 16).found).toBe(true);
+});

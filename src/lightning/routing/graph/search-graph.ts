@@ -104,6 +104,7 @@ export class SearchGraph {
     }
     for (const { amountMsat, ...edge } of request.reserved ?? []) this.#reserve(edge, clampMsat(amountMsat));
     this.clearLoads();
+    budget.fitOwnChannels(localChannels.length);
     budget.spend(STEPS.overlay * (this.#extras.nextId - this.graphEdges + (request.exclude?.directions?.length ?? 0)));
   }
 

@@ -13,6 +13,9 @@ export const STEPS = {
 /** On mainnet, a route takes some 10,000 steps and a hard MPP plan 200,000. Finding why there is no route takes 500,000. */
 export const MAX_SEARCH_STEPS = 1_500_000;
 
+/** Every search visits all our own channels. A node with more of them than this gets a budget that is larger in proportion. */
+const OWN_CHANNELS_IN_BUDGET = 2_000;
+
 /**
  * Limits all the searching that one event may cause, since the node does nothing else meanwhile, and anybody can
  * announce channels that make a search hard. Counting steps instead of time gives the same routes on every machine.
@@ -23,6 +26,7 @@ export const MAX_SEARCH_STEPS = 1_500_000;
 export class SearchBudget {
   #spent = 0;
   #limit: number;
+  #scale = 1;
 
   constructor(steps: number = MAX_SEARCH_STEPS) {
     this.#limit = steps;
@@ -33,7 +37,11 @@ export class SearchBudget {
   }
 
   get isSpent(): boolean {
-    return this.#spent >= this.#limit;
+    return this.#spent >= this.#limit * this.#scale;
+  }
+
+  fitOwnChannels(count: number): void {
+    this.#scale = Math.max(this.#scale, count / OWN_CHANNELS_IN_BUDGET);
   }
 
   spend(steps: number): void {
@@ -43,7 +51,8 @@ export class SearchBudget {
   /** Lets `work` spend only this share of what is left, so that it cannot starve the work after it. */
   withShare<Result>(share: number, work: () => Result): Result {
     const limit = this.#limit;
-    this.#limit = this.#spent + Math.floor(share * (limit - this.#spent));
+    const spent = this.#spent / this.#scale;
+    this.#limit = spent + Math.floor(share * (limit - spent));
     try {
       return work();
     } finally {
