@@ -90,7 +90,7 @@ export class Tasks {
   }
 
   /** Returns the due time of the timer called `name`, or undefined if there is no such timer. */
-  timeOf(name: string): number | undefined {
+  timeOf(name: string | symbol): number | undefined {
     return this.#timers.get(name)?.atMs;
   }
 

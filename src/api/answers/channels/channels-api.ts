@@ -1,7 +1,9 @@
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import { isBeforeClose } from '../../../../machines/channel/lifecycle.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
+import { TurnDiscardedError } from '../../../common/runtime/dispatcher.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { requireHtlcLimits } from '../../../lightning/policies/htlc-limits.ts';
 import { policyChanges, type PolicyChoice } from '../../../lightning/policies/policy-choice.ts';
@@ -23,6 +25,14 @@ const JOURNAL_PAGE = 100;
 const POLICIES_PER_TURN = 10;
 
 type Methods = Pick<NodeApi, 'channels' | 'channel' | 'journal' | 'setpolicy' | 'close'>;
+
+/** A discarded turn says that nothing was done, although the turns before it have changed channels. */
+function withProgress(error: unknown, numChanged: number, numChosen: number): unknown {
+  if (numChanged === 0 || !(error instanceof RunnelError)) return error;
+  const { message } = error instanceof TurnDiscardedError && error.cause instanceof Error ? error.cause : error;
+  const progress = `only ${numChanged} of ${numChosen} channels have the new policy`;
+  return new RunnelError(error.code, `${progress}: ${message}. Repeat the call to change the others`);
+}
 
 /** The API's methods for channels. */
 export function channelsApi(node: ApiNode): Methods {
@@ -82,14 +92,18 @@ export function channelsApi(node: ApiNode): Methods {
       if (chosen.length > POLICIES_PER_TURN) chosen.forEach(planOf);
       const channels: Output<'setpolicy'>['channels'] = [];
       for (let start = 0; start < chosen.length; start += POLICIES_PER_TURN) {
-        const plan = await node.dispatcher.inTurn(() => {
-          const live = chosen
-            .slice(start, start + POLICIES_PER_TURN)
-            .flatMap(({ index }) => node.channels.get(index) ?? []);
-          const planned = live.map(planOf);
-          for (const each of planned) node.balanceFees.choose(each.channel, each.changes);
-          return planned;
-        });
+        const plan = await node.dispatcher
+          .inTurn(() => {
+            const live = chosen
+              .slice(start, start + POLICIES_PER_TURN)
+              .flatMap(({ index }) => node.channels.get(index) ?? []);
+            const planned = live.map(planOf);
+            for (const each of planned) node.balanceFees.choose(each.channel, each.changes);
+            return planned;
+          })
+          .catch((error: unknown) => {
+            throw withProgress(error, channels.length, chosen.length);
+          });
         for (const { channel } of plan) {
           node.balanceFees.policyChanged(channel);
           const { data, isUsable } = channel;
