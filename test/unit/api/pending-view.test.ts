@@ -8,8 +8,9 @@ import {
   type Outlook,
   type PendingOutput,
 } from '../../../src/api/answers/closing/pending-view.ts';
-import { sweepFees } from '../../../src/api/answers/closing/sweep-fees.ts';
+import { feeShares, sweepFees } from '../../../src/api/answers/closing/sweep-fees.ts';
 import { pendingOutput } from '../../../src/api/contract/pending-types.ts';
+import { outpointKey } from '../../../src/bitcoin/sweep/sweep.ts';
 import { perVbyte } from '../../../src/common/feerates.ts';
 
 const bytes = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
@@ -305,6 +306,19 @@ describe('the fees of our transactions', () => {
       row('htlc', 'taken', { spend: theirs }),
     ];
     expect([...sweepFees(rows, new Map([[named(1), 99_000n]]))]).toEqual([[named(1), 1_000n]]);
+  });
+
+  it('are shared among 300 channels without reading the outputs again', () => {
+    let reads = 0;
+    const rows = Array.from({ length: 300 }, (_, outputIndex) => {
+      const own = row('to_local', 'claimed', { spend: ours, outpoint: { txid: COMMITMENT, outputIndex } });
+      return new Proxy(own, { get: (target, name: keyof OutputRow) => (reads++, target[name]) });
+    });
+    const outpoints = rows.map((_, outputIndex) => new Set([outpointKey({ txid: COMMITMENT, outputIndex })]));
+    const shareOf = feeShares(rows, named(1));
+    reads = 0;
+    const shares = outpoints.map((own) => shareOf(1_000n, own));
+    expect([new Set(shares), shares.reduce((a, b) => a + b), reads]).toEqual([new Set([3n, 4n]), 1_000n, 0]);
   });
 
   it('of an HTLC transaction are the coins that the wallet added', () => {

@@ -131,10 +131,13 @@ export const pendingOf = (node: EndingParts, shown: ShownChannel, here: Here = h
 export function hereOf(node: EndingParts): Here {
   const colds = once(() => node.wallet.history.paidToCold());
   const rowsOf = once(() => outputsByTransaction(node));
-  const feeOf = (txid: DisplayTxid): Sat | undefined => {
-    const netSat = netSatOf(node, txid, colds());
+  // One sweep may serve hundreds of channels, and the view of each asks about it.
+  const gainOf = perTransaction((txid) => netSatOf(node, txid, colds()));
+  const feeOf = perTransaction((txid) => {
+    const netSat = gainOf(txid);
     return netSat === undefined ? undefined : sweepFees(rowsOf()(txid), new Map([[txid, netSat]])).get(txid);
-  };
+  });
+  const sharesOf = perTransaction((txid) => feeShares(rowsOf()(txid), txid));
   return {
     // A block may arrive between two slices of an answer.
     get height() {
@@ -145,13 +148,21 @@ export function hereOf(node: EndingParts): Here {
     isPostponed: (outpoint) => node.sweeper.isPostponed(outpoint),
     punisherOf: (row) => punisherOf(row, node.wallet.history),
     withOwnCpfp: (row) => withOwnCpfp(row, node.wallet.history),
-    gainOf: (txid) => netSatOf(node, txid, colds()),
+    gainOf,
     feeOf,
-    shareOf: (txid, feeSat, outpoints) => feeShares(rowsOf()(txid))(txid, feeSat, outpoints),
+    shareOf: (txid, feeSat, outpoints) => sharesOf(txid)(feeSat, outpoints),
     childOf: (txid, blockHeight) => node.wallet.cpfpTransaction(txid, blockHeight),
     paysCold: (txid) => colds().has(txid),
     isPeerUp: (nodeId) => node.peers.isUp(nodeId),
     isWalletScript: (script) => node.wallet.owns(script),
+  };
+}
+
+function perTransaction<Value>(compute: (txid: DisplayTxid) => Value): (txid: DisplayTxid) => Value {
+  const known = new Map<DisplayTxid, Value>();
+  return (txid) => {
+    if (!known.has(txid)) known.set(txid, compute(txid));
+    return known.get(txid) as Value;
   };
 }
 

@@ -1,8 +1,7 @@
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import { sumOf } from '../../../../protocols/units.ts';
+import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
-import type { Here } from './closing-view.ts';
 
 /**
  * The fees of our transactions that took outputs of channels, by txid. A fee is what the transaction took, minus what
@@ -28,25 +27,21 @@ export function sweepFees(rows: readonly OutputRow[], nets: ReadonlyMap<string, 
 }
 
 /**
- * Returns a function that divides a transaction's fee among the outputs that it spends, by their amounts, and adds up
- * the parts of some of them. All parts together are exactly the fee.
+ * Returns a function that divides the fee of the transaction `txid` among the outputs that it spends, by their amounts,
+ * and adds up the parts of some of them. All parts together are exactly the fee.
  */
-export function feeShares(rows: readonly OutputRow[]): NonNullable<Here['shareOf']> {
-  const spent = new Map<string, OutputRow[]>();
-  for (const row of rows) {
-    const txid = row.spend && displayTxid(row.spend.txid);
-    if (txid !== undefined) spent.set(txid, [...(spent.get(txid) ?? []), row]);
-  }
-  return (txid, feeSat, outpoints) => {
-    const inputs = spent.get(txid) ?? [];
-    const allSat = sumOf(inputs.map(({ amountSat }) => amountSat));
+export function feeShares(
+  rows: readonly OutputRow[],
+  txid: string,
+): (feeSat: Sat, outpoints: ReadonlySet<string>) => Sat {
+  let allSat = 0n;
+  const inputs = rows
+    .filter(({ spend }) => spend !== undefined && displayTxid(spend.txid) === txid)
+    .map(({ outpoint, amountSat }) => ({ outpoint, beforeSat: allSat, afterSat: (allSat += amountSat) }));
+  const byOutpoint = Map.groupBy(inputs, ({ outpoint }) => outpoint && outpointKey(outpoint));
+  return (feeSat, outpoints) => {
     if (allSat === 0n) return feeSat;
-    let [beforeSat, shareSat] = [0n, 0n];
-    for (const { outpoint, amountSat } of inputs) {
-      const partSat = (feeSat * (beforeSat + amountSat)) / allSat - (feeSat * beforeSat) / allSat;
-      if (outpoint !== undefined && outpoints.has(outpointKey(outpoint))) shareSat += partSat;
-      beforeSat += amountSat;
-    }
-    return shareSat;
+    const own = [...outpoints].flatMap((outpoint) => byOutpoint.get(outpoint) ?? []);
+    return sumOf(own.map(({ beforeSat, afterSat }) => (feeSat * afterSat) / allSat - (feeSat * beforeSat) / allSat));
   };
 }
