@@ -2,6 +2,7 @@ import { expectEnded, type RewindableDatabase, type SqlParameter } from '../../c
 import { StorageError, toStorageError } from '../../common/storage/errors.ts';
 import { applyMigrations, type Migration } from '../../common/storage/migrations.ts';
 import type { Connection } from './connection.ts';
+import { Revisions } from './revisions.ts';
 import { CachedStatement } from './statement.ts';
 
 const MAX_CACHED_STATEMENTS = 500;
@@ -29,6 +30,7 @@ export class ConnectedDatabase implements RewindableDatabase {
   readonly #readonly: boolean;
   readonly #onDamage: ((path: string) => void) | undefined;
   readonly #statements = new Map<string, CachedStatement>();
+  readonly #revisions = new Revisions();
   #state: 'idle' | 'reading' | 'transaction' | 'failed' | 'closed' = 'idle';
   #sharesReads = false;
   #bounds = UNMARKED;
@@ -60,6 +62,12 @@ export class ConnectedDatabase implements RewindableDatabase {
     return this.#guarded('writing', () => this.#statement(sql).run(parameters));
   }
 
+  revisionOf(tables: RegExp): string {
+    // This version changes when another connection commits.
+    const others = this.get<{ data_version: number }>('PRAGMA data_version')?.data_version;
+    return `${others} ${this.#revisions.of(tables)}`;
+  }
+
   reading<T>(work: () => T): T {
     const outer = this.#sharesReads;
     this.#sharesReads = true;
@@ -76,6 +84,7 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#endReading();
     this.#guarded('writing', () => this.#native.exec(this.#bounds.write));
     this.#state = 'transaction';
+    const restoreRevisions = this.#revisions.saved();
     try {
       const result = work();
       expectEnded(result, this.path);
@@ -83,7 +92,10 @@ export class ConnectedDatabase implements RewindableDatabase {
       this.#state = 'idle';
       return result;
     } catch (error) {
+      this.#revisions.forget();
       this.#rollback(error);
+      // A commit that has failed may still have taken effect.
+      if (!(error instanceof StorageError)) restoreRevisions();
       throw error;
     }
   }
@@ -94,6 +106,7 @@ export class ConnectedDatabase implements RewindableDatabase {
 
   execute(script: string): void {
     this.#endReading();
+    this.#revisions.forget();
     this.#guarded('migrating', () => this.#native.exec(script));
     this.#forgetStatements(); // the script may have changed the schema, making cached statements stale
   }
@@ -117,6 +130,7 @@ export class ConnectedDatabase implements RewindableDatabase {
   rewind(): boolean {
     const isMarked = this.#bounds === MARKED && this.#native.isTransaction;
     this.#bounds = UNMARKED;
+    this.#revisions.forget();
     this.#rollback();
     return isMarked;
   }
@@ -177,6 +191,8 @@ export class ConnectedDatabase implements RewindableDatabase {
     try {
       return operation();
     } catch (error) {
+      // SQLite may have rolled back by itself.
+      this.#revisions.forget();
       const storageError = toStorageError(error, this.path, doing);
       if (this.#state === 'transaction' && storageError.endsTransaction) this.#state = 'failed';
       if (storageError.code === 'storage_damaged') this.#onDamage?.(this.path);
@@ -196,6 +212,7 @@ export class ConnectedDatabase implements RewindableDatabase {
       statement = new CachedStatement(this.#native, sql);
       this.#statements.set(sql, statement);
     }
+    if (statement.mayWrite) this.#revisions.noteWrite(sql);
     return statement;
   }
 }

@@ -9,12 +9,14 @@ type Column = { readonly name: string; readonly kind: 'number' | 'signed' | 'uns
  * missing parameters as NULL, convert large numbers to REAL, and truncate strings at a NUL character.
  */
 export class CachedStatement {
+  readonly mayWrite: boolean;
   readonly #sql: string;
   readonly #parameterCount: number;
   readonly #columns: readonly Column[];
   readonly #native: PreparedStatement;
 
   constructor(database: Connection, sql: string) {
+    this.mayWrite = !/^\s*(?:SELECT|WITH)\b/i.test(sql) || /\b(?:INSERT|UPDATE|DELETE|REPLACE)\b/i.test(sql);
     this.#sql = sql;
     this.#parameterCount = sql.split('?').length - 1;
     this.#native = database.prepare(sql);

@@ -78,7 +78,7 @@ export function* overviewOf(node: ApiNode): Steps<Overview> {
     streams: streamTotals(node.streams.all()),
     cover: coverOf(node),
     risk: riskView(node),
-    onchain: node.wallet.readingOnce(() => onchainBalance(node)),
+    onchain: onchainBalance(node),
     alarms: alarmsOf(node),
     liquidity: summaries.map(liquidityOf),
   };

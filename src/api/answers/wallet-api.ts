@@ -80,17 +80,16 @@ export function walletApi(
       };
     },
     descriptors: async () => ({ descriptors: node.wallet.descriptors() }),
-    balance: async ({ risk }) =>
-      node.wallet.readingOnce(() => {
-        const channels = channelBalances(node);
-        const unspendable = explainFunds(node, 0, channels);
-        return {
-          onchain: onchainBalance(node),
-          channels,
-          risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
-          ...(unspendable.length > 0 && { unspendable }),
-        };
-      }),
+    balance: async ({ risk }) => {
+      const channels = channelBalances(node);
+      const unspendable = explainFunds(node, 0, channels);
+      return {
+        onchain: onchainBalance(node),
+        channels,
+        risk: risk === true ? riskView(node) : { totalSat: node.risk.totalSat() },
+        ...(unspendable.length > 0 && { unspendable }),
+      };
+    },
     utxos: async () => ({
       utxos: await sliced(
         listedUtxos(node, 'all', ({ txid, outputIndex, ...rest }) => ({

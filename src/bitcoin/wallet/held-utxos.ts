@@ -16,7 +16,7 @@ export type UtxoHold =
 
 /** Groups all UTXOs of the wallet. Those that every transaction may spend are under `none`. */
 export function utxosByHold(utxos: UtxoSet, rule: UnconfirmedChangeRule): Map<UtxoHold | 'none', Utxo[]> {
-  // Each list reads all UTXOs, and most wallets need only the first.
+  // Most wallets need only the first list.
   const among = (list: () => readonly Utxo[]): ((utxo: Utxo) => boolean) => {
     const keys = once(() => new Set(list().map(outpointText)));
     return (utxo) => keys().has(outpointText(utxo));

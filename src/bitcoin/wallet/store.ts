@@ -1,5 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import { addingSkipped } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
 import {
   outpointText,
@@ -26,6 +27,9 @@ interface UtxoRow {
 
 const UTXO_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase, reference';
 
+/** The tables that the list of UTXOs is read from, and those whose triggers write to them. */
+export const UTXO_TABLES: RegExp = /\bwallet_(?:outputs|transactions|inputs|reservations|frozen)\b/i;
+
 /** The `conflict_height` of a transaction that was replaced by another unconfirmed transaction. */
 const DISPLACED = -1;
 const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transactions)';
@@ -35,12 +39,13 @@ const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transact
  */
 export class WalletStore {
   readonly #database: Database;
-  #isRemembering = false;
-  #remembered: { readonly numChanges: number | undefined; readonly utxos: readonly Utxo[] } | undefined;
+  readonly #revisions: Pick<Database, 'revisionOf'>;
+  #kept: { readonly revision: string; readonly utxos: readonly Utxo[] } | undefined;
 
-  constructor(database: Database) {
+  constructor(database: Database, revisions: Pick<Database, 'revisionOf'> = database) {
     database.migrate('wallet', walletMigrations);
     this.#database = database;
+    this.#revisions = revisions;
   }
 
   tip(): { readonly height: number | undefined; readonly hash: string | undefined } {
@@ -84,28 +89,15 @@ export class WalletStore {
     return this.#txids('SELECT txid FROM wallet_transactions WHERE block_height = ?', height);
   }
 
-  /**
-   * Runs `work`, which then reads the UTXOs again only after a write to the database. A rollback does not count as a
-   * write, so each transaction within `work` that may be rolled back must be wrapped in this method too.
-   */
-  readingOnce<T>(work: () => T): T {
-    const wasRemembering = this.#isRemembering;
-    this.#isRemembering = true;
-    try {
-      return work();
-    } finally {
-      this.#isRemembering = wasRemembering;
-      this.#remembered = undefined;
-    }
-  }
-
-  /** Returns the unspent outputs, oldest first. */
-  utxos(): Utxo[] {
-    if (!this.#isRemembering) return this.#readUtxos();
-    const numChanges = this.#database.get<{ count: number }>('SELECT total_changes() AS count')?.count;
-    if (this.#remembered === undefined || this.#remembered.numChanges !== numChanges)
-      this.#remembered = { numChanges, utxos: this.#readUtxos() };
-    return [...this.#remembered.utxos];
+  /** Returns the unspent outputs, oldest first. They are decoded again only if their tables have changed. */
+  utxos(): readonly Utxo[] {
+    const revision = this.#revisions.revisionOf?.(UTXO_TABLES);
+    if (revision !== undefined && revision === this.#kept?.revision) return this.#kept.utxos;
+    const skipped = new Set<string>();
+    const utxos = addingSkipped(this.#database, skipped, () => this.#readUtxos());
+    // Each reader must learn of a damaged row.
+    if (revision !== undefined && skipped.size === 0) this.#kept = { revision, utxos };
+    return utxos;
   }
 
   #readUtxos(): Utxo[] {

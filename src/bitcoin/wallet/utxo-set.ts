@@ -30,8 +30,8 @@ export class UtxoSet {
     this.#contestedUtxos = contestedUtxos;
   }
 
-  all(): Utxo[] {
-    return this.#snapshot?.slice() ?? this.#store.utxos();
+  all(): readonly Utxo[] {
+    return this.#snapshot ?? this.#store.utxos();
   }
 
   /** See `SweepWallet.snapshot`. */

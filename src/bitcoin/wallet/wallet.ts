@@ -100,7 +100,7 @@ export class Wallet implements SweepWallet {
   constructor(options: WalletOptions) {
     const { database, signer, network, gapLimit = 20, waitingCloses = () => [], cold } = options;
     this.#database = database;
-    this.#store = new WalletStore(database);
+    this.#store = new WalletStore(database, options.revisions);
     this.history = new WalletHistory(database);
     this.parents = new Parents(database);
     this.spendingKeys = new SpendingKeys(database);
@@ -286,7 +286,7 @@ export class Wallet implements SweepWallet {
   }
 
   utxosByHold(): Map<UtxoHold | 'none', Utxo[]> {
-    return this.readingOnce(() => utxosByHold(this.#utxoSet, this.#changeRule));
+    return utxosByHold(this.#utxoSet, this.#changeRule);
   }
 
   frozenSat(): Sat {
@@ -325,9 +325,7 @@ export class Wallet implements SweepWallet {
   /** Like `listUnspent`, but without the addresses, which take most of its time. */
   unspent(which: 'all' | 'available'): CountedUtxo[] {
     const unconfirmed = (): Utxo[] => this.#utxoSet.free().filter(({ blockHeight }) => blockHeight === undefined);
-    const utxos = this.readingOnce(() =>
-      which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.spendable(), ...unconfirmed()],
-    );
+    const utxos = which === 'all' ? this.#utxoSet.all() : [...this.#utxoSet.spendable(), ...unconfirmed()];
     const tip = this.#store.tip();
     return utxos.map((utxo) => ({ confirmations: this.#utxoSet.confirmations(utxo, tip), ...utxo }));
   }
@@ -412,12 +410,7 @@ export class Wallet implements SweepWallet {
   /** Runs wallet calls as a dry run: returns their result, and rolls back their writes. */
   dryRun<T>(work: () => T): T {
     this.#checkTip();
-    return this.readingOnce(() => dryRun(this.#database, work));
-  }
-
-  /** Runs calls of this wallet, and spares them reading the same UTXOs many times. `work` must open no transaction. */
-  readingOnce<T>(work: () => T): T {
-    return this.#store.readingOnce(work);
+    return dryRun(this.#database, work);
   }
 
   snapshot(): WithSnapshot {
@@ -572,7 +565,7 @@ export class Wallet implements SweepWallet {
   #write<T>(work: () => T): T {
     this.reserve.utxosChanged();
     this.#checkTip();
-    return this.readingOnce(() => atomically(this.#database, work));
+    return atomically(this.#database, work);
   }
 
   /** A new transaction takes its locktime from the stored tip, and a flipped bit could keep it from confirming. */

@@ -32,6 +32,10 @@ export abstract class RecordingDatabase implements Database {
     return this.inner.all(sql, ...parameters);
   }
 
+  revisionOf(tables: RegExp): string | undefined {
+    return this.inner.revisionOf?.(tables);
+  }
+
   reading<T>(work: () => T): T {
     return this.inner.reading(work);
   }

@@ -122,6 +122,7 @@ export class MeshProcess {
       },
       get: (sql, ...parameters) => database.get(sql, ...parameters),
       all: (sql, ...parameters) => database.all(sql, ...parameters),
+      revisionOf: (tables) => database.revisionOf?.(tables),
       reading: (work) => database.reading(work),
       run: (sql, ...parameters) => {
         // A throw would reach code that a killed process never runs, such as XState's report of a listener's error.

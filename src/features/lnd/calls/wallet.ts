@@ -220,7 +220,7 @@ export const walletCalls: readonly Served[] = [
       if (account === 'imported') return {};
       checkAccount(account);
       const { wallet } = node;
-      const [balance, utxos] = wallet.readingOnce(() => [onchainBalance(node), wallet.unspent('available')] as const);
+      const [balance, utxos] = [onchainBalance(node), wallet.unspent('available')];
       const { confirmedSat, unconfirmedSat, reservedSat, frozenSat = 0n, reservedForFeesSat } = balance;
       const totalBalance = confirmedSat + unconfirmedSat - frozenSat;
       const confirmedBalance = utxos.reduce(

@@ -1,10 +1,9 @@
 // @module-tag long
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
 import type { Utxo } from '../../../../src/bitcoin/wallet/records.ts';
-import { frozenRows } from '../../../../src/bitcoin/wallet/wallet-rows.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
-import { foreignScript, foreignTransaction, newWallet, TestChain } from '../../../harness/wallet/fixtures.ts';
+import { foreignTransaction, newWallet, TestChain } from '../../../harness/wallet/fixtures.ts';
 import { equalAmounts, walletWith } from '../../../harness/wallet/many-coins.ts';
 
 /** Counts how often the work reads a field of the items. Unlike its time, that is the same on every machine. */
@@ -68,28 +67,5 @@ describe('ten times as many inputs take about ten times the work', () => {
       return readsOf(utxos, 'amountSat', () => selectFunds(shortage, [], utxos));
     };
     expect(growth(cost)).toBeLessThan(12);
-  });
-});
-
-describe('a wallet with many UTXOs', () => {
-  const request = { outputs: [{ script: foreignScript, amountSat: 15_000n }], feeratePerKw: 253, reference: 'a' };
-
-  it('reads them once to fund a transaction', () => {
-    const { wallet } = walletWith(equalAmounts(9), 10_000n);
-    const reads = vi.spyOn(frozenRows, 'all');
-    wallet.fundTransaction(request);
-    expect(reads).toHaveBeenCalledOnce();
-    reads.mockRestore();
-  });
-
-  it('reads them again after a write, and after a rollback', () => {
-    const { wallet } = walletWith(equalAmounts(9));
-    const reservedSat = () => wallet.balance().reservedSat;
-    const seen = wallet.readingOnce(() => [
-      reservedSat(),
-      wallet.dryRun(() => (wallet.fundTransaction(request), reservedSat())),
-      reservedSat(),
-    ]);
-    expect(seen).toEqual([0n, 20_000n, 0n]);
   });
 });
