@@ -12,7 +12,7 @@ import {
   type StoredTransaction,
 } from './records.ts';
 import { walletMigrations } from './schema.ts';
-import { chainColumn, frozenRows, outputRows, pathOfRow, rawRows } from './wallet-rows.ts';
+import { chainColumn, frozenRows, outputRows, pathOfRow, rawRows, type OutputKey } from './wallet-rows.ts';
 
 interface UtxoRow {
   txid: DisplayTxid;
@@ -22,13 +22,14 @@ interface UtxoRow {
   address_index: number;
   block_height: number | null;
   is_coinbase: number;
-  reference: string | null;
 }
 
-const UTXO_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase, reference';
+const UTXO_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase';
 
-/** The tables that the list of UTXOs is read from, and those whose triggers write to them. */
-export const UTXO_TABLES: RegExp = /\bwallet_(?:outputs|transactions|inputs|reservations|frozen)\b/i;
+/** The tables that the unspent outputs are read from, and those whose triggers write to them. */
+export const OUTPUT_TABLES: RegExp = /\bwallet_(?:outputs|transactions|inputs)\b/i;
+/** A reservation or a freeze changes only a few UTXOs, so the outputs are not read again for it. */
+const UTXO_TABLES = /\bwallet_(?:outputs|transactions|inputs|reservations|frozen)\b/i;
 
 /** The `conflict_height` of a transaction that was replaced by another unconfirmed transaction. */
 const DISPLACED = -1;
@@ -40,7 +41,7 @@ const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transact
 export class WalletStore {
   readonly #database: Database;
   readonly #revisions: Pick<Database, 'revisionOf'>;
-  #kept: { readonly revision: string; readonly utxos: readonly Utxo[] } | undefined;
+  readonly #kept = new Map<RegExp, { readonly revision: string; readonly utxos: readonly Utxo[] }>();
 
   constructor(database: Database, revisions: Pick<Database, 'revisionOf'> = database) {
     database.migrate('wallet', walletMigrations);
@@ -91,22 +92,42 @@ export class WalletStore {
 
   /** Returns the unspent outputs, oldest first. They are decoded again only if their tables have changed. */
   utxos(): readonly Utxo[] {
-    const revision = this.#revisions.revisionOf?.(UTXO_TABLES);
-    if (revision !== undefined && revision === this.#kept?.revision) return this.#kept.utxos;
+    return this.#keeping(UTXO_TABLES, () => this.#withHolds(this.#keeping(OUTPUT_TABLES, () => this.#readOutputs())));
+  }
+
+  #keeping(tables: RegExp, read: () => readonly Utxo[]): readonly Utxo[] {
+    const [revision, kept] = [this.#revisions.revisionOf?.(tables), this.#kept.get(tables)];
+    if (kept !== undefined && kept.revision === revision) return kept.utxos;
     const skipped = new Set<string>();
-    const utxos = addingSkipped(this.#database, skipped, () => this.#readUtxos());
+    const utxos = addingSkipped(this.#database, skipped, read);
     // Each reader must learn of a damaged row.
-    if (revision !== undefined && skipped.size === 0) this.#kept = { revision, utxos };
+    if (revision !== undefined && skipped.size === 0) this.#kept.set(tables, { revision, utxos });
     return utxos;
   }
 
-  #readUtxos(): Utxo[] {
+  #readOutputs(): Utxo[] {
     const sql = `SELECT ${UTXO_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`;
-    const utxos = outputRows<UtxoRow>().all(this.#database, this.#database.all(sql)).map(toUtxo);
-    const rows = frozenRows.all(this.#database, this.#database.all('SELECT * FROM wallet_frozen'));
-    if (rows.length === 0) return utxos;
-    const frozen = new Set(rows.map(({ txid, output_index: outputIndex }) => outpointText({ txid, outputIndex })));
-    return utxos.map((utxo) => (frozen.has(outpointText(utxo)) ? { isFrozen: true, ...utxo } : utxo));
+    return outputRows<UtxoRow>().all(this.#database, this.#database.all(sql)).map(toUtxo);
+  }
+
+  /** Marks the UTXOs that are reserved or frozen. */
+  #withHolds(utxos: readonly Utxo[]): Utxo[] {
+    const keyOf = ({ txid, output_index: outputIndex }: OutputKey): string => outpointText({ txid, outputIndex });
+    const reserved = this.#database.all<OutputKey & { reference: string }>(
+      `SELECT o.txid, o.output_index, r.reference FROM wallet_reservations r
+       CROSS JOIN wallet_outputs o ON o.txid = r.txid AND o.output_index = r.output_index`,
+    );
+    const frozen = frozenRows.all(this.#database, this.#database.all('SELECT * FROM wallet_frozen'));
+    const txids = new Set([...reserved, ...frozen].map(({ txid }) => txid));
+    const [references, frozenKeys] = [
+      new Map(reserved.map((row) => [keyOf(row), row.reference])),
+      new Set(frozen.map(keyOf)),
+    ];
+    return utxos.map((utxo) => {
+      if (!txids.has(utxo.txid)) return utxo;
+      const key = outpointText(utxo);
+      return { ...(frozenKeys.has(key) && { isFrozen: true }), ...utxo, reference: references.get(key) };
+    });
   }
 
   /** Inserts or updates a transaction. If it was marked as replaced or double-spent, clears that mark. */
@@ -365,6 +386,6 @@ function toUtxo(row: UtxoRow): Utxo {
     ...pathOfRow(row),
     blockHeight: row.block_height ?? undefined,
     isCoinbase: row.is_coinbase === 1,
-    reference: row.reference ?? undefined,
+    reference: undefined,
   };
 }

@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openDatabase, openRewindable } from '../../../../src/adapters/sqlite/sqlite-database.ts';
-import { UTXO_TABLES, WalletStore } from '../../../../src/bitcoin/wallet/store.ts';
-import { frozenRows } from '../../../../src/bitcoin/wallet/wallet-rows.ts';
+import { OUTPUT_TABLES, WalletStore } from '../../../../src/bitcoin/wallet/store.ts';
 import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { onDamagedRow } from '../../../../src/common/storage/damaged-rows.ts';
 import { dryRun, type Database } from '../../../../src/common/storage/database.ts';
@@ -28,15 +27,16 @@ function funded(database: Database = openRewindable()) {
 }
 
 describe('the UTXOs that the wallet keeps in memory', () => {
-  it('are not read again after a new address or a dry run', () => {
-    const { wallet } = funded();
+  it('are not read again after a new address, a dry run, a reservation or a freeze', () => {
+    const { wallet, database, kept } = funded();
     wallet.balance();
-    const reads = vi.spyOn(frozenRows, 'all');
-    onTestFinished(() => reads.mockRestore());
+    const queries = vi.spyOn(database, 'all');
     wallet.newAddress();
     wallet.dryRun(() => wallet.fundTransaction(request));
-    expect(wallet.balance().confirmedSat).toBe(300_000n);
-    expect(reads).not.toHaveBeenCalled();
+    wallet.reserveUtxos(kept.utxos().slice(0, 1), 'b');
+    wallet.freeze(kept.utxos().slice(1, 3));
+    expect(wallet.balance()).toMatchObject({ confirmedSat: 270_000n, reservedSat: 10_000n });
+    expect(queries.mock.calls.filter(([sql]) => /FROM wallet_coins ORDER/.test(sql))).toEqual([]);
   });
 
   it('follow random calls, within and after transactions that commit or roll back', () => {
@@ -109,17 +109,18 @@ describe('the UTXOs that the wallet keeps in memory', () => {
     expect([kept.utxos().length, kept.utxos().length, listener.mock.calls.length]).toEqual([29, 29, 2]);
   });
 
-  it('depend on no table outside UTXO_TABLES, by a view, a trigger or a foreign key', () => {
+  it('depend on no table outside OUTPUT_TABLES, by a view, a trigger or a foreign key', () => {
     const { database } = funded();
     const schema = database.all<{ type: string; name: string; sql: string }>(
       'SELECT type, tbl_name AS name, sql FROM sqlite_schema WHERE sql NOT NULL',
     );
     const sources = schema.flatMap(({ type, name, sql }) => {
-      if (type === 'trigger') return UTXO_TABLES.test(sql) ? name : [];
-      const isUsed = name === 'wallet_coins' || UTXO_TABLES.test(name);
+      if (type === 'trigger') return OUTPUT_TABLES.test(sql) ? name : [];
+      const isUsed = name === 'wallet_coins' || OUTPUT_TABLES.test(name);
       return isUsed ? [...sql.matchAll(/(?:FROM|JOIN|REFERENCES) (\w+)/g)].map(([, table = '']) => table) : [];
     });
     expect(sources).toContain('wallet_inputs');
-    expect(sources.filter((name) => !UTXO_TABLES.test(name))).toEqual([]);
+    // The view only adds a column from the reservations, and the store does not select that column.
+    expect(sources.filter((name) => !OUTPUT_TABLES.test(name))).toEqual(['wallet_reservations']);
   });
 });
