@@ -167,9 +167,10 @@ export class LightningEntries {
         { row, taken: readTakenAmounts(row.taken_parts), price: row.price === null ? undefined : readPrice(row.price) },
       ]),
     );
+    const channelsOf = this.#channelsOf(decoded.flatMap(({ row, taken }) => (taken.length === 0 ? row : [])));
     for (const { row, taken, price } of decoded) {
       let ownMsat = row.transferred_msat ?? 0n;
-      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row, taken)).entries()) {
+      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row, taken, channelsOf(row))).entries()) {
         const common = { ...this.#channel(channelIndex), ...described(row) };
         // The payer has paid in full. What the provider kept for a just-in-time channel is a cost of this node.
         const feeMsat = part === 0 ? (row.deducted_msat ?? 0n) : 0n;
@@ -186,23 +187,37 @@ export class LightningEntries {
     return entries;
   }
 
+  /**
+   * Earlier versions stored the channels of an invoice, but not their amounts. The table's key begins with the channel,
+   * so a query must visit every channel, and one query serves all invoices of a page.
+   */
+  #channelsOf(invoices: readonly InvoiceRow[]): (invoice: InvoiceRow) => number[] {
+    if (invoices.length === 0) return () => [];
+    const { database, channels } = this.#sources;
+    const keyOf = (row: Pick<InvoiceRow, 'created_ms' | 'payment_hash'>): string =>
+      `${row.created_ms} ${hexOf(row.payment_hash)}`;
+    const times = invoices.map((row) => row.created_ms).sort((a, b) => a - b);
+    const rows = database.all<{ channel_index: number; created_ms: number; payment_hash: Uint8Array }>(
+      `SELECT channel_index, created_ms, payment_hash FROM json_each(?) known CROSS JOIN invoice_channels
+       WHERE channel_index = known.value AND created_ms BETWEEN ? AND ? AND +created_ms IN (SELECT value FROM json_each(?))`,
+      JSON.stringify([...channels.keys()]),
+      times[0],
+      times.at(-1),
+      JSON.stringify(times),
+    );
+    const byInvoice = Map.groupBy(rows, keyOf);
+    return (invoice) => byInvoice.get(keyOf(invoice))?.map((row) => row.channel_index) ?? [];
+  }
+
   /** The parts add up to more than the invoice has received if the chain gave one back. The ending books that loss. */
-  async #partsOf(row: InvoiceRow, taken: ChannelAmount[]): Promise<ChannelAmount[]> {
-    const { database, channels, journalReceipts } = this.#sources;
+  async #partsOf(row: InvoiceRow, taken: ChannelAmount[], [only, other]: number[]): Promise<ChannelAmount[]> {
+    const { journalReceipts } = this.#sources;
     const { payment_hash: paymentHash, received_msat: receivedMsat } = row;
     const isWhole = (parts: readonly ChannelAmount[]): boolean =>
       sumOf(parts.map(({ amountMsat }) => amountMsat)) >= receivedMsat;
     if (isWhole(taken)) return taken;
-    // Earlier versions stored the channels of an invoice, but not their amounts.
-    const [only, other] = database.all<{ channel_index: number }>(
-      `SELECT channel_index FROM json_each(?) known CROSS JOIN invoice_channels
-       WHERE channel_index = known.value AND created_ms = ? AND payment_hash = ?`,
-      JSON.stringify([...channels.keys()]),
-      row.created_ms,
-      paymentHash,
-    );
     if (only !== undefined && other === undefined && taken.length === 0)
-      return [{ channelIndex: only.channel_index, amountMsat: receivedMsat }];
+      return [{ channelIndex: only, amountMsat: receivedMsat }];
     const journaled = await journalReceipts.of(paymentHash);
     return isWhole(journaled) ? journaled : [{ channelIndex: null, amountMsat: receivedMsat }];
   }

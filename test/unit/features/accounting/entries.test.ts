@@ -1,5 +1,5 @@
 // @module-tag long
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sumOf, toMsat } from '../../../../protocols/units.ts';
 import { startInProcess } from '../../../../src/devnet/testing/in-process/mesh.ts';
 import { START_MS } from '../../../../src/devnet/testing/simulated/chain.ts';
@@ -126,6 +126,22 @@ describe('the books', () => {
     carol.database.run('DELETE FROM journal WHERE sequence > 2');
     expect(await receipts()).toMatchObject([{ account: 'unassigned', amountMsat: 700_000_001n }]);
     expect(await summaryOf(host.simulation, carol)).toMatchObject({ isBalanced: false, remainderMsat: 0n });
+  });
+
+  it('find the channels of all receipts that earlier versions stored with one query', async () => {
+    const { mesh, host } = await hostedMesh('old receipts', { channels: PAIR });
+    for (const amountMsat of [1_000n, 2_000n, 3_000n]) await pay(mesh.node('alice'), mesh.node('bob'), amountMsat);
+    const bob = host.simulated('bob');
+    const stored = await entriesOf(host.simulation, bob);
+    bob.database.run('UPDATE invoices SET taken_parts = NULL');
+    bob.database.run(
+      'INSERT INTO invoice_channels SELECT channel_index, i.created_ms, payment_hash FROM channels, invoices i',
+    );
+    bob.database.run('DELETE FROM journal WHERE sequence > 2');
+    const queries = vi.spyOn(bob.database, 'all');
+    expect(await entriesOf(host.simulation, bob)).toEqual(stored);
+    expect(queries.mock.calls.filter(([sql]) => sql.includes('invoice_channels'))).toHaveLength(1);
+    queries.mockRestore();
   });
 
   it('show what payments moved in a channel from a backup as its remainder', async () => {
