@@ -5,6 +5,8 @@ import { encodeAddresses } from './addresses.ts';
 import { encodeGossip, signedHash, type GossipOf, type Sign, type SignatureClaim } from './gossip-message.ts';
 import type { NodeAddress } from './node-address.ts';
 
+const aliasDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
 /** A node announces this about itself. */
 export interface NodeDescription {
   readonly nodeId: Uint8Array;
@@ -58,6 +60,6 @@ export function encodeAlias(alias: string): Uint8Array {
 export function decodeAlias(alias: Uint8Array): string {
   let end = alias.length;
   while (end > 0 && alias[end - 1] === 0) end--;
-  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(alias.subarray(0, end));
+  const text = aliasDecoder.decode(alias.subarray(0, end));
   return harmless(text).replace(/[\p{Co}\p{Cn}]/gu, '\ufffd');
 }

@@ -1,7 +1,13 @@
 /** Builds and encodes long responses in slices, for Runnel's API and for lnd's. */
 import { concat, fromString } from 'uint8arrays';
 import { letOthersWork } from '../common/runtime/other-work.ts';
-import { inSlices, STEPS_PER_SLICE, type Steps } from '../common/runtime/slices.ts';
+import {
+  countedAs,
+  inSlices,
+  STEPS_PER_SLICE,
+  STEPS_PER_STORED_CHANNEL,
+  type Steps,
+} from '../common/runtime/slices.ts';
 
 const ITEMS_PER_PIECE = 2;
 /** A list that fits into one slice is encoded at once. */
@@ -25,6 +31,21 @@ export function* mapped<Item, Result>(
     const result = map(item);
     if (result !== undefined) results.push(result);
     if (++count % perStep === 0) yield;
+  }
+  return results;
+}
+
+/** Like `mapped`, where an item may cost as much as reading a channel from disk. */
+export function* mappedSlowly<Item, Result>(
+  items: Iterable<Item>,
+  map: (item: Item) => Result | undefined,
+  isSlow: (item: Item) => boolean = () => true,
+): Steps<Result[]> {
+  const results: Result[] = [];
+  for (const item of items) {
+    const result = map(item);
+    if (result !== undefined) results.push(result);
+    yield* countedAs(isSlow(item) ? STEPS_PER_STORED_CHANNEL : 1);
   }
   return results;
 }

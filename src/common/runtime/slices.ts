@@ -8,6 +8,14 @@ export type Steps<Result = void> = Generator<void, Result, void>;
 
 export const STEPS_PER_SLICE = 50;
 
+/** Follows work that costs as much as `count` ordinary steps, each of about 0.1 ms. By default, it ends the slice. */
+export function* countedAs(count: number = STEPS_PER_SLICE): Steps {
+  for (let step = 0; step < count; step++) yield;
+}
+
+/** Decoding a stored channel, or building the view of a close, counts as so many steps. */
+export const STEPS_PER_STORED_CHANNEL = 5;
+
 /**
  * Runs the steps, and lets the event loop run after each slice. Work that fits into one slice runs synchronously. If
  * `signal` is aborted during a pause, this skips the remaining steps and rejects with the signal's reason.

@@ -5,7 +5,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { Steps } from '../../../common/runtime/slices.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import { mapped } from '../../long-lists.ts';
+import { mappedSlowly } from '../../long-lists.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 
 /** A channel as the API's views read it: a live one, or one that is over and comes from disk. */
@@ -36,10 +36,14 @@ export const mappedChannels = <Result>(
   chosen: readonly LiveChannel[],
   map: (channel: LiveChannel) => Result | undefined,
 ): Steps<Result[]> =>
-  mapped(chosen, ({ index }) => {
-    const channel = channels.get(index);
-    return channel && map(channel);
-  });
+  mappedSlowly(
+    chosen,
+    ({ index }) => {
+      const channel = channels.get(index);
+      return channel && map(channel);
+    },
+    ({ lifecycle }) => lifecycle !== 'normal',
+  );
 
 export const liveChannels = (node: Pick<OwnChannels, 'channels'>): ShownChannel[] =>
   Array.from(node.channels.all(), (channel) => shownLive(node, channel));
@@ -47,7 +51,7 @@ export const liveChannels = (node: Pick<OwnChannels, 'channels'>): ShownChannel[
 /** The live channels, and then those that are over. Both are chosen at once, so each channel is listed exactly once. */
 export function* allChannels(node: OwnChannels): Steps<ShownChannel[]> {
   const live = liveChannels(node);
-  return [...live, ...(yield* mapped(node.channelStore.indexes('ended'), (index) => shownStored(node, index)))];
+  return [...live, ...(yield* mappedSlowly(node.channelStore.indexes('ended'), (index) => shownStored(node, index)))];
 }
 
 /** The channel with this index, which may be over. */
@@ -73,6 +77,9 @@ export const nodeName = (node: NodeNames, nodeId: NodeId): string => aliasOf(nod
  * alias after gossip has forgotten the node.
  */
 export function aliasOf(node: NodeNames, nodeId: NodeId): string | undefined {
-  const alias = node.gossip.store.alias(nodeId) ?? node.peerAliases?.get(nodeId);
+  const alias = aliasBytesOf(node, nodeId);
   return alias && (decodeAlias(alias) || undefined);
 }
+
+export const aliasBytesOf = (node: NodeNames, nodeId: NodeId): Uint8Array | undefined =>
+  node.gossip.store.alias(nodeId) ?? node.peerAliases?.get(nodeId);

@@ -1,13 +1,15 @@
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { pastedId } from '../../../common/input/clean.ts';
+import { memoized } from '../../../common/memoized.ts';
 import type { ChannelManager } from '../../../lightning/channels/channel-manager.ts';
 import type { LightningOptions } from '../../../lightning/options.ts';
 import type { PeerManager } from '../../../lightning/peers/peer-manager.ts';
 import type { ChannelGraph } from '../../../lightning/routing/graph/channel-graph.ts';
 import { ApiError } from '../../errors.ts';
-import { aliasOf, peerOf, type ShownChannel } from '../channels/shown-channel.ts';
+import { aliasBytesOf, aliasOf, peerOf, type ShownChannel } from '../channels/shown-channel.ts';
 import type { NodeNames } from '../reads.ts';
 import { onlyCandidate, type Candidate } from './candidates.ts';
 
@@ -94,13 +96,19 @@ export function nodesCalled(node: NodeNames, ids: ReadonlySet<NodeId>, word: str
   const digits = word.toLowerCase();
   const isId = FIRST_DIGITS.test(digits);
   const wanted = comparableAlias(word);
-  return [...ids].flatMap((nodeId) => {
-    if (isId && !nodeId.startsWith(digits)) return [];
-    const alias = aliasOf(node, nodeId);
-    const isMeant = isId || (alias !== undefined && comparableAlias(alias) === wanted);
-    return isMeant ? [{ id: nodeId, label: alias, value: nodeId }] : [];
-  });
+  const isMeant = (nodeId: NodeId): boolean => {
+    if (isId) return nodeId.startsWith(digits);
+    const alias = aliasBytesOf(node, nodeId);
+    return alias !== undefined && comparableOf(alias) === wanted;
+  };
+  return [...ids].filter(isMeant).map((nodeId) => ({ id: nodeId, label: aliasOf(node, nodeId), value: nodeId }));
 }
+
+/** A search compares the aliases of the whole graph. An empty alias matches nothing. */
+const comparableOf = memoized((alias: Uint8Array): string | null => {
+  const text = decodeAlias(alias);
+  return text === '' ? null : comparableAlias(text);
+});
 
 export const knownIds = ({ nodeId, graph, peers, channels }: KnownNodes): ReadonlySet<NodeId> =>
   new Set([

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { encodeAlias } from '../../../../../protocols/gossip/node-announcement.ts';
 import { bytesOf } from '../../../../../protocols/hex.ts';
 import { findNode, findPayee, findPeer, type KnownNodes } from '../../../../../src/api/answers/refs/find-node.ts';
 import { knownNodes } from '../../../../harness/api/known-nodes.ts';
@@ -17,6 +18,14 @@ describe('a node', () => {
     ['its id in capitals', bob.toUpperCase(), bob],
   ])('is found by %s', (_, ref, expected) => {
     expect(findNode(network, ref)).toBe(expected);
+  });
+
+  it('is found again without decoding the aliases of the others', () => {
+    const [aliceAlias, bobAlias] = [encodeAlias('alice'), encodeAlias('bob')];
+    const known = { ...network, gossip: { store: { alias: (id: string) => (id === bob ? bobAlias : aliceAlias) } } };
+    const decodings = vi.spyOn(aliceAlias, 'subarray');
+    expect([findNode(known, 'bob'), findNode(known, 'bob')]).toEqual([bob, bob]);
+    expect(decodings).toHaveBeenCalledOnce();
   });
 
   it('need not be known by its full id', () => {
