@@ -4,6 +4,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { channelIdIn } from '../../lightning/backup/backup-writer.ts';
 import type { NodeApi } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
+import { sliced } from '../long-lists.ts';
 import { aliasOf } from './channels/shown-channel.ts';
 
 /** The API's methods for the channel backup, and for its copies at peers. */
@@ -19,7 +20,7 @@ export function backupApi(node: ApiNode): Pick<NodeApi, 'exportbackup' | 'verify
       return { backup: text, numChannels };
     },
     verifybackup: async ({ backup }) => {
-      const { content, plan } = backups.verify(backup);
+      const { content, plan } = await sliced(backups.verifying(backup));
       const refused = new Set(plan.refused);
       return {
         createdAt: Math.floor(content.createdAtMs / 1_000),

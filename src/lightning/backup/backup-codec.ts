@@ -5,7 +5,20 @@ import { decodeJson } from '../../../protocols/json.ts';
 import { NodeBuffer } from '../../../protocols/platform.ts';
 import type { BackupCipher } from '../../bitcoin/keys/signer-api.ts';
 import { pastedWord } from '../../common/input/clean.ts';
-import { backupChannel, backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
+import {
+  atOnce,
+  countedAs,
+  STEPS_PER_SLICE,
+  STEPS_PER_STORED_CHANNEL,
+  type Steps,
+} from '../../common/runtime/slices.ts';
+import {
+  backupChannel,
+  backupContent,
+  contentOfValidChannels,
+  type BackupChannel,
+  type BackupContent,
+} from './backup-content.ts';
 import { contentJson, entryJson } from './backup-json.ts';
 import { BackupError } from './errors.ts';
 
@@ -21,6 +34,7 @@ export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
  */
 const VERSIONS = { plain: 1, withStreams: 2, withTypes: 3 } as const;
 const LATEST = VERSIONS.withTypes;
+const CHARACTERS_PER_STEP = 10_000;
 export const NONCE_BYTES = 24;
 export const TAG_BYTES = 16;
 /**
@@ -75,11 +89,15 @@ export function requireReadable(content: BackupContent): void {
  *
  * The result leaves out the channels whose indexes are in `skipped`, which saves the time to validate them.
  */
-export function decodeBackup(
+export const decodeBackup = (text: string, owner: BackupOwner, skipped?: ReadonlySet<number>): BackupContent =>
+  atOnce(decodingBackup(text, owner, skipped));
+
+/** Like `decodeBackup`, in steps. */
+export function* decodingBackup(
   text: string,
   { network, nodeId, cipher }: BackupOwner,
   skipped?: ReadonlySet<number>,
-): BackupContent {
+): Steps<BackupContent> {
   if (text.length > MAX_BACKUP_BYTES) {
     throw damaged(`expected at most ${MAX_BACKUP_BYTES} bytes, got ${text.length}`);
   }
@@ -107,7 +125,11 @@ export function decodeBackup(
       { expected: ours, got: fingerprint },
     );
   }
-  const content = parseContent(open(base64, cipher, header), skipped);
+  const numSteps = Math.min(text.length / CHARACTERS_PER_STEP, STEPS_PER_SLICE);
+  yield* countedAs(numSteps);
+  const plaintext = open(base64, cipher, header);
+  yield* countedAs(numSteps);
+  const content = (yield* validContent(plaintext, skipped)) ?? parseContent(plaintext, skipped);
   if (hexOf(content.nodeId) !== hexOf(nodeId)) throw damaged('it belongs to another node');
   return content;
 }
@@ -118,6 +140,22 @@ function open(base64: string, cipher: BackupCipher, header: string): Uint8Array 
   const plaintext = cipher.open(sealed.subarray(NONCE_BYTES), sealed.subarray(0, NONCE_BYTES), bytes(header));
   if (plaintext === undefined) throw damaged('it was changed after it was made');
   return plaintext;
+}
+
+/** Validates one channel at a time. Returns undefined for invalid content, whose fault `parseContent` then names. */
+function* validContent(plaintext: Uint8Array, skipped?: ReadonlySet<number>): Steps<BackupContent | undefined> {
+  const revived = (value: unknown): unknown => decodeJson(JSON.stringify(value));
+  try {
+    const { channels: entries, ...rest } = JSON.parse(toString(plaintext)) as { channels: { channelIndex: number }[] };
+    const channels: unknown[] = [];
+    for (const entry of entries.filter(({ channelIndex }) => skipped?.has(channelIndex) !== true)) {
+      yield* countedAs(STEPS_PER_STORED_CHANNEL);
+      channels.push(backupChannel.parse(revived(entry)));
+    }
+    return contentOfValidChannels.parse({ ...(revived(rest) as object), channels });
+  } catch {
+    return undefined;
+  }
 }
 
 function parseContent(plaintext: Uint8Array, skipped?: ReadonlySet<number>): BackupContent {

@@ -117,17 +117,23 @@ export function indexFault({ nextChannelIndex, channels, streams = [] }: Indexes
     : undefined;
 }
 
+const contentWith = (channel: z.ZodType<BackupChannel>): z.ZodType<BackupContent> =>
+  z
+    .strictObject({
+      createdAtMs: z.int().min(0),
+      nodeId: point,
+      scanFromHeight: height,
+      nextChannelIndex: integer(0x7fff_ffff),
+      channels: z.array(channel).max(MAX_CHANNELS),
+      streams: z.array(stream).min(1).max(MAX_CHANNELS).optional(),
+    })
+    .superRefine((content, context) => {
+      const fault = indexFault(content);
+      if (fault !== undefined) context.addIssue(fault);
+    }) as z.ZodType<BackupContent>;
+
 /** The schema that validates a backup's content, which is untrusted input. */
-export const backupContent: z.ZodType<BackupContent> = z
-  .strictObject({
-    createdAtMs: z.int().min(0),
-    nodeId: point,
-    scanFromHeight: height,
-    nextChannelIndex: integer(0x7fff_ffff),
-    channels: z.array(backupChannel).max(MAX_CHANNELS),
-    streams: z.array(stream).min(1).max(MAX_CHANNELS).optional(),
-  })
-  .superRefine((content, context) => {
-    const fault = indexFault(content);
-    if (fault !== undefined) context.addIssue(fault);
-  }) as z.ZodType<BackupContent>;
+export const backupContent: z.ZodType<BackupContent> = contentWith(backupChannel as z.ZodType<BackupChannel>);
+
+/** Like `backupContent`, if `backupChannel` has validated each channel. */
+export const contentOfValidChannels: z.ZodType<BackupContent> = contentWith(z.custom<BackupChannel>());

@@ -10,7 +10,14 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import { inSlices } from '../../common/runtime/slices.ts';
+import {
+  atOnce,
+  countedAs,
+  inSlices,
+  STEPS_PER_SLICE,
+  STEPS_PER_STORED_CHANNEL,
+  type Steps,
+} from '../../common/runtime/slices.ts';
 import type { ChainFeed } from '../chain/chain-feed.ts';
 import type { ChainFollower } from '../chain/chain-follower.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -22,7 +29,7 @@ import { fromBackup, isBackedUp, toBackup } from '../streams/backup.ts';
 import type { StreamStore } from '../streams/stream-store.ts';
 import type { Stream } from '../streams/stream.ts';
 import type { Streams } from '../streams/streams.ts';
-import { decodeBackup, type BackupOwner } from './backup-codec.ts';
+import { decodeBackup, decodingBackup, type BackupOwner } from './backup-codec.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import { BackupWriter, channelIdIn, type BackupFile, type KnownInBackup } from './backup-writer.ts';
 import { firstHeightOfSeed } from './birthday.ts';
@@ -98,8 +105,8 @@ export class Backups {
   #firstHeight = 0;
   /** The channels restored from a backup at startup. `reachPeers` connects to their peers. */
   #restored: readonly BackupChannel[] = [];
-  /** The channels that have ended. Reading them is slow, so we keep them until another channel ends. */
-  #ended: KnownChannels | undefined;
+  /** The channels that have ended, by index. Reading them is slow, and they no longer change. */
+  readonly #ended = new Map<number, KnownChannels[number]>();
   /** The public keys of the channels that a backup listed while they were not live. */
   readonly #keys = new Map<number, Keys>();
   #hasHadChannels = false;
@@ -229,12 +236,23 @@ export class Backups {
    * unusable.
    */
   verify(text: string): { readonly content: BackupContent; readonly plan: RestorePlan } {
-    const content = decodeBackup(text, this.owner);
+    return atOnce(this.verifying(text));
+  }
+
+  /** Like `verify`, in steps. */
+  *verifying(text: string): Steps<ReturnType<Backups['verify']>> {
+    const content = yield* decodingBackup(text, this.owner);
+    if (numChannelsIn(content) > 0) yield* this.#readEnded();
+    for (const { channelIndex } of this.#options.signer.isRemote ? [] : content.channels) {
+      const isDerived = this.#options.channels.get(channelIndex) !== undefined || this.#keys.has(channelIndex);
+      void this.#keysOf(channelIndex).publicKeys;
+      yield* countedAs(isDerived ? 1 : STEPS_PER_SLICE);
+    }
     return { content, plan: this.#plan(content) };
   }
 
   changed(channel: LiveChannel): void {
-    if (channel.isEnded) this.#ended = undefined;
+    if (channel.isEnded) this.#ended.delete(channel.index);
     this.#writer.note(channel);
   }
 
@@ -360,10 +378,7 @@ export class Backups {
   /** Returns all stored Lightning and stream channels, including closed ones. */
   #known(): KnownChannels {
     const { channels, streamStore } = this.#options;
-    this.#ended ??= channels
-      .known()
-      .filter(({ channelIndex }) => channels.get(channelIndex) === undefined)
-      .map(knownAs);
+    atOnce(this.#readEnded());
     const live = [...channels.all()]
       .filter(({ lifecycle }) => lifecycle !== 'opening')
       .map(({ data }) => knownAs(data));
@@ -372,7 +387,20 @@ export class Backups {
       channelIndex,
       funding: undefined,
     }));
-    return [...live, ...this.#ended, ...streamStore.known(), ...others];
+    return [...live, ...this.#ended.values(), ...streamStore.known(), ...others];
+  }
+
+  /** Updates `#ended`, which also has the live channels that could not be started. */
+  *#readEnded(): Steps {
+    const { channels } = this.#options;
+    const indexes = new Set(channels.storedIndexes().filter((index) => channels.get(index) === undefined));
+    for (const index of this.#ended.keys()) if (!indexes.has(index)) this.#ended.delete(index);
+    for (const index of indexes) {
+      if (this.#ended.has(index)) continue;
+      const data = channels.stored(index);
+      if (data !== undefined) this.#ended.set(index, knownAs(data));
+      yield* countedAs(STEPS_PER_STORED_CHANNEL);
+    }
   }
 
   #addressesOf(nodeId: NodeId): string[] {

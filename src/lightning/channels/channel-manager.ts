@@ -190,10 +190,16 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
 
   /** Returns all stored channels, including closed ones. */
   known(): ChannelData[] {
-    const { store } = this.#options;
-    return (['live', 'ended'] as const).flatMap((which) =>
-      store.indexes(which).flatMap((index) => store.loadIfSound(index)?.data ?? []),
-    );
+    return this.storedIndexes().flatMap((index) => this.stored(index) ?? []);
+  }
+
+  storedIndexes(): number[] {
+    return (['live', 'ended'] as const).flatMap((which) => this.#options.store.indexes(which));
+  }
+
+  /** Returns undefined if the channel's row is damaged. */
+  stored(index: number): ChannelData | undefined {
+    return this.#options.store.loadIfSound(index)?.data;
   }
 
   /**

@@ -3,8 +3,14 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
+import { STEPS_PER_STORED_CHANNEL } from '../../../../src/common/runtime/slices.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
-import { decodeBackup, encodeBackup, MAX_BACKUP_BYTES } from '../../../../src/lightning/backup/backup-codec.ts';
+import {
+  decodeBackup,
+  decodingBackup,
+  encodeBackup,
+  MAX_BACKUP_BYTES,
+} from '../../../../src/lightning/backup/backup-codec.ts';
 import type { BackupContent } from '../../../../src/lightning/backup/backup-content.ts';
 import { BackupError } from '../../../../src/lightning/backup/errors.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
@@ -36,6 +42,12 @@ describe('a channel backup', () => {
     expect(decodeBackup(text.trimEnd(), alice)).toEqual(content);
     const empty = contentOf('alice', []);
     expect(decodeBackup(encodeBackup(empty, alice, nonce), alice)).toEqual(empty);
+  });
+
+  it('is validated in steps, one channel at a time', () => {
+    const numSteps = (backup: string): number => [...decodingBackup(backup, alice)].length;
+    const empty = encodeBackup(contentOf('alice', []), alice, nonce);
+    expect(numSteps(text) - numSteps(empty)).toBe(2 * STEPS_PER_STORED_CHANNEL);
   });
 
   it('is one line of text that tells nothing but the network and which seed it is of', () => {
