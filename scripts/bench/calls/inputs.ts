@@ -174,6 +174,8 @@ export const INPUTS: Partial<Record<MethodName, Plan>> = {
     const [from, to] = (await scene.ask('channels', { nodeId: partnerId(scene), state: 'normal' })).channels;
     return { ...AMOUNT, from: from?.channelId, to: to?.channelId, maxFeeMsat: 20_000n };
   },
+  // The example would stall half of the payments that later calls need.
+  keephtlcs: () => ({ share: 0 }),
   pollhook: () => ({ kind: 'channels', hookId: 'f81d4fae', waitSeconds: 0 }),
   decideforward: 'it needs a forward that a hook holds',
   decidechannel: 'it needs a channel that a hook holds',
