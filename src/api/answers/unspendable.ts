@@ -12,7 +12,7 @@ import type { Unspendable } from '../contract/unspendable.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { shownLive } from './channels/shown-channel.ts';
-import { hereOf, pendingOf } from './closing/pending-api.ts';
+import { fundsOf, hereOf } from './closing/pending-api.ts';
 import { blocks } from './closing/pending-view.ts';
 import { depositsText } from './deposit-notes.ts';
 
@@ -120,7 +120,7 @@ function closingHeights(node: ApiNode): Partial<Record<Cause, number>> {
   let [closing, resolved] = [0, 0];
   for (const channel of node.channels.all()) {
     if (!isPendingClose(channel.lifecycle)) continue;
-    const { view } = pendingOf(node, shownLive(node, channel), here);
+    const view = fundsOf(node, shownLive(node, channel), here);
     if (channel.data.fundingSpend !== undefined)
       resolved = Math.max(resolved, node.height + (view.closing?.blocksLeft ?? 0));
     for (const { account, waitsFor, untilHeight = node.height } of view.outputs) {

@@ -12,6 +12,8 @@ import { featureBits } from '../../../protocols/wire/features.ts';
 import { localPolicy } from '../../api/answers/channels/channel-views.ts';
 import { policyView } from '../../api/answers/channels/policy-view.ts';
 import { aliasOf } from '../../api/answers/channels/shown-channel.ts';
+import { mapped } from '../../api/long-lists.ts';
+import { atOnce, type Steps } from '../../common/runtime/slices.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { announcedAddresses } from '../../lightning/gossip/announced-addresses.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
@@ -32,6 +34,8 @@ export interface Edge {
   readonly isAnnounced: boolean;
   readonly own?: LiveChannel;
 }
+
+const IDS_PER_STEP = 100;
 
 export const isInGraph = ({ data, lifecycle }: LiveChannel): boolean => data.localReady && isBeforeClose(lifecycle);
 
@@ -55,17 +59,19 @@ export function edgeOf(node: Node, id: bigint): Edge | undefined {
 }
 
 /** Returns the ids that may have an edge, in lnd's order: those of one node, or all. */
-export function idsOf({ graph, channels, nodeId: self }: Node, nodeId?: NodeId): BigUint64Array {
+export function* idsOf({ graph, channels, nodeId: self }: Node, nodeId?: NodeId): Steps<BigUint64Array> {
   const own = nodeId === undefined || nodeId === self ? [...channels.all()] : channels.ofPeer(nodeId);
-  const inGraph = own.filter(isInGraph);
-  const ownIds = new Set(inGraph.flatMap(({ data }) => [...uniqueIdsOf(data), listedIdOf(data)]));
+  const inGraph = own.filter(isInGraph).map(({ data }) => data);
   const known = [...(nodeId === undefined ? graph.shortChannelIds() : graph.channelsOf(nodeId))];
-  const listed = new Set(inGraph.map(({ data }) => listedIdOf(data)));
-  return new BigUint64Array([...known.filter((id) => !ownIds.has(id)), ...listed]).sort();
+  const ownIds = new Set(
+    (yield* mapped(inGraph, (data) => [...uniqueIdsOf(data), listedIdOf(data)], IDS_PER_STEP / 10)).flat(),
+  );
+  const others = yield* mapped(known, (id) => (ownIds.has(id) ? undefined : id), IDS_PER_STEP);
+  return new BigUint64Array([...others, ...new Set(inGraph.map(listedIdOf))]).sort();
 }
 
 export const edgesAt = (node: Node, nodeId: NodeId): Edge[] =>
-  Array.from(idsOf(node, nodeId)).flatMap((id) => edgeOf(node, id) ?? []);
+  Array.from(atOnce(idsOf(node, nodeId))).flatMap((id) => edgeOf(node, id) ?? []);
 
 type Policy = MessageInitShape<typeof RoutingPolicySchema>;
 

@@ -3,6 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { listChannels } from '../../../src/api/answers/channels/channel-list.ts';
 import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
+import { allChannels } from '../../../src/api/answers/channels/shown-channel.ts';
 import { outputsByTransaction } from '../../../src/api/answers/closing/outputs-by-transaction.ts';
 import { pendingApi } from '../../../src/api/answers/closing/pending-api.ts';
 import { graphApi } from '../../../src/api/answers/graph-api.ts';
@@ -107,6 +108,14 @@ test('a channel that closes while its list is built is not listed as normal', as
   all.mockRestore();
   await close({ force: true });
   expect(atOnce(steps).channels.map(({ state }) => state)).toEqual(['normal']);
+});
+
+test('a slice reads only ten channels from disk', () => {
+  const node = fake({
+    channels: { all: () => [] },
+    channelStore: { indexes: () => many(7).slice(0, 10), loadIfSound() {} },
+  });
+  expect(counted(allChannels(node))[1]).toBe(STEPS_PER_SLICE);
 });
 
 test('the outputs of a channel that has ended are read from disk once', () => {

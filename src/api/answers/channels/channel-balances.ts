@@ -9,7 +9,7 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { awaitedPart, unconfirmedPart } from '../../../lightning/channels/opening/awaited-change.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
-import { hereOf, pendingOf } from '../closing/pending-api.ts';
+import { fundsOf, hereOf } from '../closing/pending-api.ts';
 import type { PendingChannel, PendingOutput } from '../closing/pending-view.ts';
 import { shownLive } from './shown-channel.ts';
 
@@ -34,7 +34,7 @@ export function channelBalances(node: ApiNode): ChannelBalances {
     const splicingMsat = splicingOf(node, channel);
     if (isResolvingOnChain(channel.lifecycle)) {
       if (isCloseInWallet(node, channel)) continue;
-      const { outputs, totals, closing } = pendingOf(node, shownLive(node, channel), here).view;
+      const { outputs, totals, closing } = fundsOf(node, shownLive(node, channel), here);
       total.closingMsat += toMsat(totals.limboSat) + splicingMsat;
       for (const output of outputs.filter(({ account }) => account === 'limbo')) {
         const amountMsat = toMsat(output.amountSat);

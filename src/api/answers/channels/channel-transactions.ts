@@ -1,5 +1,5 @@
-import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
+import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { signedOpenings } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { feeOf, onFirstFunding } from '../../../../machines/channel/splice/funding-views.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
@@ -12,7 +12,8 @@ import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
-import { mapped } from '../../long-lists.ts';
+import { mappedSlowly } from '../../long-lists.ts';
+import { parsedClose, txidOf } from '../closing/closing-view.ts';
 import { shownAt, type ShownChannel } from './shown-channel.ts';
 
 type WalletTransaction = Output<'transactions'>['transactions'][number];
@@ -35,16 +36,26 @@ export interface ChannelTransactions {
 /** Returns a function that lists the transactions of all channels. Channels that are over are read once. */
 export function transactionsOfChannels(node: ApiNode): () => Steps<ChannelTransactions[]> {
   const over = new Map<number, ChannelTransactions>();
+  // Until a channel closes, its transactions follow from its data alone. Each on-chain event needs those of all channels.
+  const ofOpen = new WeakMap<ChannelData, ChannelTransactions>();
   const read = (index: number): ChannelTransactions | undefined => {
     const shown = shownAt(node, index);
-    const transactions = shown && transactionsOf(node, shown);
-    if (transactions !== undefined && shown?.live === undefined) over.set(index, transactions);
+    if (shown === undefined) return undefined;
+    const { live, snapshot } = shown;
+    const isOpen = live?.lifecycle === 'normal' && !snapshot.data.outputs?.length;
+    const transactions = (isOpen ? ofOpen.get(snapshot.data) : undefined) ?? transactionsOf(node, shown);
+    if (isOpen) ofOpen.set(snapshot.data, transactions);
+    if (live === undefined) over.set(index, transactions);
     return transactions;
   };
   return function* () {
     const [live, ended] = [[...node.channels.all()], node.channelStore.indexes('ended')];
-    const ofLive = yield* mapped(live, ({ index }) => read(index));
-    yield* mapped(
+    const ofLive = yield* mappedSlowly(
+      live,
+      ({ index }) => read(index),
+      ({ data }) => data.fundingSpend !== undefined,
+    );
+    yield* mappedSlowly(
       ended.filter((index) => !over.has(index)),
       read,
     );
@@ -64,9 +75,8 @@ export function transactionsOf(node: ApiNode, { snapshot, live }: ShownChannel):
     const txid = spend?.by === 'us' ? displayTxid(spend.txid) : (waiting ?? untrackedCpfpOf(row, node.wallet.history));
     if (txid !== undefined && roles.get(txid) !== 'sweep') roles.set(txid, kind === 'anchor' ? 'fee' : 'sweep');
   }
-  const close =
-    fundingSpend === undefined ? live?.waitingClose?.transaction : Transaction.fromBuffer(fundingSpend.transaction);
-  if (close !== undefined) roles.set(close.getId(), 'channelClose');
+  const close = fundingSpend === undefined ? live?.waitingClose?.transaction : parsedClose(fundingSpend.transaction);
+  if (close !== undefined) roles.set(txidOf(close), 'channelClose');
   if (funding !== undefined) roles.set(displayTxid(funding.txid), 'channelOpen');
   // A backup may have the fee of another attempt than the one that has confirmed.
   if (funding !== undefined && data.dualFunding?.localFeeSat && data.seeksFunding !== true)
@@ -76,7 +86,7 @@ export function transactionsOf(node: ApiNode, { snapshot, live }: ShownChannel):
     feesSat.set(displayTxid(attempt.txid), feeOf(contribution));
   }
   const ownFeeSat = close === undefined ? 0n : ownFeeOf(data, close);
-  if (close !== undefined && ownFeeSat > 0n) feesSat.set(close.getId(), ownFeeSat);
+  if (close !== undefined && ownFeeSat > 0n) feesSat.set(txidOf(close), ownFeeSat);
   for (const { txid, kind, feeSat } of ownSplicesOf(data)) {
     roles.set(txid, kind);
     feesSat.set(txid, feeSat);

@@ -15,6 +15,7 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
 import type { CpfpTransaction } from '../../../bitcoin/wallet/types.ts';
+import { memoized } from '../../../common/memoized.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import type { StateValue } from '../../fields.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
@@ -90,7 +91,7 @@ export function closingOf(subject: PendingSubject, here: Here): Closing | undefi
   const confirmedAt = data.fundingSpend?.blockHeight;
   const isWaiting = confirmedAt === undefined;
   const transaction = closingTransaction(subject);
-  const txid = transaction?.getId() ?? (data.ending && displayTxid(data.ending.txid));
+  const txid = (transaction && txidOf(transaction)) ?? (data.ending && displayTxid(data.ending.txid));
   const anchor = own && ownersAnchor(own);
   const isOurs = isWaiting && kind === 'local';
   const sweep = isOurs && own && anchor ? sweepOf({ txid: own.txid, outputIndex: anchor.index }) : undefined;
@@ -126,9 +127,15 @@ function childView(
   return { txid, feeSat, feeratePerKw: Number(((feeSat + parentFeeSat) * 1_000n) / BigInt(weight + parentWeight)) };
 }
 
+// A balance has the view of each pending close, and the views only read these transactions.
+export const parsedClose: (bytes: Uint8Array) => Transaction = memoized((bytes: Uint8Array) =>
+  Transaction.fromBuffer(bytes),
+);
+export const txidOf: (transaction: Transaction) => DisplayTxid = memoized((transaction) => transaction.getId());
+
 /** The transaction that ends the channel, if it is known: one in a block, or one that waits for a block. */
 export function closingTransaction({ snapshot: { data, value }, own }: PendingSubject): Transaction | undefined {
-  if (data.fundingSpend !== undefined) return Transaction.fromBuffer(data.fundingSpend.transaction);
+  if (data.fundingSpend !== undefined) return parsedClose(data.fundingSpend.transaction);
   return lifecycleOf(value) === 'failed' ? own?.transaction : mutualClose(data)?.transaction;
 }
 
@@ -146,7 +153,7 @@ export function mutualShare(data: ChannelData): Sat {
     const ours = mutualClose(data)?.outputs.filter(({ payee }) => payee === 'local') ?? [];
     return sumOf(ours.map(({ amountSat }) => amountSat));
   }
-  const { outs } = Transaction.fromBuffer(fundingSpend.transaction);
+  const { outs } = parsedClose(fundingSpend.transaction);
   return sumOf(outs.filter(({ script }) => equals(script, localShutdownScript)).map(({ value }) => value));
 }
 

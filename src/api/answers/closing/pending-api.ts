@@ -29,7 +29,7 @@ import { adviceWithSigner, signerCodeOf } from '../signer-advice.ts';
 import { streamTransactions, streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
 import { outputsByTransaction } from './outputs-by-transaction.ts';
-import { pendingView, totalsOf, type PendingView } from './pending-channel-view.ts';
+import { pendingFunds, pendingView, totalsOf, type PendingFunds, type PendingView } from './pending-channel-view.ts';
 import { blocks, blocksUntil, nameOf } from './pending-view.ts';
 import { punisherOf } from './punisher.ts';
 import { feeShares, sweepFees } from './sweep-fees.ts';
@@ -124,6 +124,10 @@ export function alarmsOf(node: ApiNode): AlarmView[] {
 /** Everything of one channel that waits for the chain. */
 export const pendingOf = (node: EndingParts, shown: ShownChannel, here: Here = hereOf(node)): PendingView =>
   pendingView(subjectOf(node, shown), here);
+
+/** Like `pendingOf`, for a caller that goes through all closes at once and needs no fees. */
+export const fundsOf = (node: EndingParts, shown: ShownChannel, here: Here): PendingFunds =>
+  pendingFunds(subjectOf(node, shown), here);
 
 /**
  * The node's state as all views of one answer use it. Costly values are computed once, and only if a view needs them.

@@ -1,4 +1,3 @@
-import { Transaction } from 'bitcoinjs-lib';
 import { balancesExcludingHtlcs } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
@@ -23,6 +22,7 @@ import {
   type Closing,
   type Here,
   type PendingSubject,
+  txidOf,
 } from './closing-view.ts';
 import { outputViews, type Outlook, type PendingChannel, type PendingOutput } from './pending-view.ts';
 
@@ -34,14 +34,31 @@ export interface PendingView {
   readonly fees: ReadonlyMap<string, bigint>;
 }
 
+/** The part of a channel's view that says where its funds are. It leaves out the fees, which need the wallet's history. */
+export interface PendingFunds extends Pick<PendingChannel, 'state' | 'numHtlcs' | 'outputs'> {
+  readonly closing?: Closing | undefined;
+  readonly totals: Omit<Totals, 'feesSat'>;
+}
+
+export function pendingFunds(subject: PendingSubject, from: Here): PendingFunds {
+  const { snapshot, htlcs } = subject;
+  const closing = closingOf(subject, from);
+  const outputs = outputViews(rowsOf(subject, from), outlookOf(snapshot.data, from));
+  const numHtlcs = settlementOf(snapshot, htlcs).pending.length;
+  return {
+    state: lifecycleOf(snapshot.value),
+    numHtlcs,
+    closing,
+    outputs,
+    totals: amountsOf(subject, closing, outputs),
+  };
+}
+
 /** Everything of one channel that waits for the chain. */
 export function pendingView(subject: PendingSubject, from: Here): PendingView {
-  const { snapshot, htlcs, alias } = subject;
-  const { data, value } = snapshot;
-  const lifecycle = lifecycleOf(value);
-  const closing = closingOf(subject, from);
-  const numHtlcs = settlementOf(snapshot, htlcs).pending.length;
-  const outputs = outputViews(rowsOf(subject, from), outlookOf(data, from));
+  const { snapshot, alias } = subject;
+  const { data } = snapshot;
+  const { state: lifecycle, numHtlcs, closing, outputs, totals } = pendingFunds(subject, from);
   const contestedSat = contestedOf(subject, outputs);
   const fees = feesOf(subject, outputs, from);
   const opening = isPendingOpen(lifecycle);
@@ -62,7 +79,7 @@ export function pendingView(subject: PendingSubject, from: Here): PendingView {
     ...(closing && { closing }),
     outputs,
     totals: {
-      ...amountsOf(subject, closing, outputs),
+      ...totals,
       ...withSweepFees(sweepFeesOf(fees, closing, outputs, from)),
       feesSat: sumOf([...fees.values()]),
     },
@@ -197,13 +214,13 @@ function feesOf(
     const child = txid === undefined ? undefined : childOf(txid, data.fundingSpend?.blockHeight);
     if (child !== undefined) fees.set(child.txid, child.feeSat);
   }
-  if (data.fundingSpend !== undefined) {
-    const transaction = Transaction.fromBuffer(data.fundingSpend.transaction);
+  const transaction = data.fundingSpend && closingTransaction(subject);
+  if (transaction !== undefined) {
     // The value of HTLCs without an output went to the miners as well. It is shown as lost, or was not ours.
     const dust = outputs.filter(({ kind }) => kind === 'no_output');
     const dustSat = sumOf(dust.map(({ amountSat }) => amountSat));
     const feeSat = ownFeeOf(data, transaction) - dustSat;
-    if (feeSat > 0n) fees.set(transaction.getId(), feeSat);
+    if (feeSat > 0n) fees.set(txidOf(transaction), feeSat);
   }
   for (const { spendingTxid } of outputs) {
     const feeSat = spendingTxid === undefined ? undefined : feeOf(spendingTxid);

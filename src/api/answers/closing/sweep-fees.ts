@@ -33,7 +33,7 @@ export function sweepFees(rows: readonly OutputRow[], nets: ReadonlyMap<string, 
 export function feeShares(
   rows: readonly OutputRow[],
   txid: string,
-): (feeSat: Sat, outpoints: ReadonlySet<string>) => Sat {
+): (feeSat: Sat, outpoints: ReadonlySet<string | undefined>) => Sat {
   let allSat = 0n;
   const inputs = rows
     .filter(({ spend }) => spend !== undefined && displayTxid(spend.txid) === txid)
@@ -41,7 +41,7 @@ export function feeShares(
   const byOutpoint = Map.groupBy(inputs, ({ outpoint }) => outpoint && outpointKey(outpoint));
   return (feeSat, outpoints) => {
     if (allSat === 0n) return feeSat;
-    const own = [...outpoints].flatMap((outpoint) => byOutpoint.get(outpoint) ?? []);
+    const own = [...outpoints].flatMap((outpoint) => (outpoint && byOutpoint.get(outpoint)) || []);
     return sumOf(own.map(({ beforeSat, afterSat }) => (feeSat * afterSat) / allSat - (feeSat * beforeSat) / allSat));
   };
 }

@@ -12,6 +12,7 @@ import { commitmentsOf } from '../../../api/answers/channels/commitment-views.ts
 import { shownLive } from '../../../api/answers/channels/shown-channel.ts';
 import { closingTransaction, mutualShare } from '../../../api/answers/closing/closing-view.ts';
 import { subjectOf } from '../../../api/answers/closing/pending-api.ts';
+import type { PendingFunds } from '../../../api/answers/closing/pending-channel-view.ts';
 import type { PendingChannel, PendingOutput } from '../../../api/answers/closing/pending-view.ts';
 import { bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import type { ChannelTotals } from '../../../lightning/channels/channel-rows.ts';
@@ -160,7 +161,7 @@ const isAwaited = ({ kind, account }: PendingOutput): boolean => account === 'li
  * Whether lnd would list the channel as closed: its close has confirmed, and no output is left to claim. Runnel itself
  * watches the channel until these transactions are too deep for a reorg.
  */
-export const isResolved = ({ state, closing, outputs, numHtlcs }: PendingChannel): boolean =>
+export const isResolved = ({ state, closing, outputs, numHtlcs }: PendingFunds): boolean =>
   hasEnded(state) || ((closing?.confirmations ?? 0) > 0 && numHtlcs === 0 && !outputs.some(isAwaited));
 
 const CLOSURES = {

@@ -10,8 +10,8 @@ import { maxOf, minOf, sumOf, toSatFloor, type Msat } from '../../../../protocol
 import { confirmationsOf } from '../../../api/answers/channels/part-views.ts';
 import { aliasOf, shownAt, shownLive } from '../../../api/answers/channels/shown-channel.ts';
 import type { Here } from '../../../api/answers/closing/closing-view.ts';
-import { hereOf, pendingOf } from '../../../api/answers/closing/pending-api.ts';
-import { mapped } from '../../../api/long-lists.ts';
+import { fundsOf, hereOf, pendingOf } from '../../../api/answers/closing/pending-api.ts';
+import { mapped, mappedSlowly } from '../../../api/long-lists.ts';
 import { isAllowed, rights } from '../../../api/rights.ts';
 import type { Token } from '../../../api/tokens/token.ts';
 import { figuresOf } from '../../../lightning/channels/commitment-figures.ts';
@@ -74,7 +74,7 @@ function toldAtStart(node: Node, channel: LiveChannel, here: Here): Told {
   if (isPendingOpen(lifecycle)) return { stage: lifecycle === 'opening' ? 'nothing' : 'pending', ...told };
   const shown = data.fundingSpend && shownAt(node, index);
   return {
-    stage: shown ? (views.isResolved(pendingOf(node, shown, here).view) ? 'resolved' : 'closed') : 'open',
+    stage: shown ? (views.isResolved(fundsOf(node, shown, here)) ? 'resolved' : 'closed') : 'open',
     ...told,
   };
 }
@@ -145,7 +145,7 @@ const subscribeChannelEvents: Served = stream(
               : event.type === 'block'
                 ? closing
                 : [];
-          const steps = mapped(concerned, (told) => [...updatesOf(node, told, false, here)]);
+          const steps = mappedSlowly(concerned, (told) => [...updatesOf(node, told, false, here)]);
           yield* (await whileAwaited(call, steps)).flat();
           continue;
         }
@@ -223,7 +223,8 @@ export const channelCalls: readonly Served[] = [
       const opening: ReturnType<typeof pendingOpenOf>[] = [];
       const waiting: ReturnType<typeof views.waitingCloseOf>[] = [];
       const forced: ReturnType<typeof views.forceClosingOf>[] = [];
-      const sorting = mapped([...node.channels.all()], (channel) => {
+      const pending = [...node.channels.all()].filter(({ lifecycle }) => lifecycle !== 'normal');
+      const sorting = mappedSlowly(pending, (channel) => {
         if (channel.lifecycle === 'confirming') opening.push(pendingOpenOf(node, channel));
         if (!isPendingClose(channel.lifecycle) || views.isListedOpen(channel)) return;
         const { view } = pendingOf(node, shownLive(node, channel), here);
@@ -247,7 +248,7 @@ export const channelCalls: readonly Served[] = [
       const wanted = [cooperative, localForce, remoteForce, breach, fundingCanceled, abandoned];
       const [{ node }, here] = [call, hereOf(call.node)];
       const spent = [...node.channels.all()].filter(({ data }) => data.fundingSpend !== undefined);
-      const listed = mapped(
+      const listed = mappedSlowly(
         new Set([...node.channelStore.indexes('ended'), ...spent.map(({ index }) => index)]),
         (index) => {
           const shown = shownAt(node, index);

@@ -18,7 +18,7 @@ const mapped: typeof mappedBy = (items, map) => mappedBy(items, map, ITEMS_PER_S
 function* allEdges(node: Node): Steps<{ edges: view.Edge[]; neighbours: Map<NodeId, NodeId[]> }> {
   const neighbours = new Map<NodeId, NodeId[]>([[node.nodeId, []]]);
   const link = (from: NodeId, to: NodeId): unknown => neighbours.get(from)?.push(to) ?? neighbours.set(from, [to]);
-  const edges = yield* mapped(view.idsOf(node), (id) => {
+  const edges = yield* mapped(yield* view.idsOf(node), (id) => {
     const edge = view.edgeOf(node, id);
     if (edge === undefined) return undefined;
     link(edge.nodeId1, edge.nodeId2);
@@ -71,7 +71,7 @@ export const graphCalls: readonly Served[] = [
       const { node } = call;
       const { edges, neighbours } = await whileAwaited(call, allEdges(node));
       const shown = edges.filter(({ isAnnounced }) => isAnnounced || includeUnannounced);
-      const nodeSteps = mapped(await whileAwaited(call, sorted(neighbours.keys())), (nodeId) =>
+      const nodeSteps = mappedBy(await whileAwaited(call, sorted(neighbours.keys())), (nodeId) =>
         view.lndNodeOf(node, nodeId),
       );
       const edgeSteps = mapped(shown, (edge) => view.lndEdgeOf(node, edge));
@@ -84,10 +84,14 @@ export const graphCalls: readonly Served[] = [
       const { node } = call;
       if (pubKey.length !== 66) throw failure(`invalid vertex string length of ${pubKey.length}, want 66`);
       const nodeId = view.vertexOf(pubKey);
-      const edges = view.edgesAt(node, nodeId);
+      const ids = await whileAwaited(call, view.idsOf(node, nodeId));
+      const edges = await whileAwaited(
+        call,
+        mapped(ids, (id) => view.edgeOf(node, id)),
+      );
       if (edges.length === 0 && nodeId !== node.nodeId) throw notFound('unable to find node');
       const shown = edges.filter(({ isAnnounced }) => isAnnounced && includeChannels);
-      const steps = mapped(shown, (edge) => view.lndEdgeOf(node, edge));
+      const steps = mappedBy(shown, (edge) => view.lndEdgeOf(node, edge));
       return {
         node: view.lndNodeOf(node, nodeId),
         numChannels: edges.length,
@@ -109,7 +113,12 @@ export const graphCalls: readonly Served[] = [
     async run(_, call) {
       const { edges, neighbours } = await whileAwaited(call, allEdges(call.node));
       const [hub, { length: maxOutDegree }] = [...neighbours].reduce((a, b) => (b[1].length > a[1].length ? b : a));
-      const sizes = BigUint64Array.from(edges, ({ capacitySat }) => capacitySat).toSorted();
+      const sizes = new BigUint64Array(
+        await whileAwaited(
+          call,
+          mappedBy(edges, ({ capacitySat }) => capacitySat, 100),
+        ),
+      ).sort();
       const totalSat = sizes.reduce((sum, size) => sum + size, 0n);
       return {
         graphDiameter: await whileAwaited(call, diameterOf(neighbours, hub)),

@@ -5,7 +5,7 @@ import { p2wpkh } from '../../../../machines/commitment/scripts.ts';
 import { p2tr } from '../../../../protocols/crypto/taproot.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import { listedUtxos } from '../../../api/answers/wallet-api.ts';
-import { mapped } from '../../../api/long-lists.ts';
+import { mappedSlowly } from '../../../api/long-lists.ts';
 import type { AddressPath } from '../../../bitcoin/keys/signer-api.ts';
 import type { Node } from '../../../node/node.ts';
 import { pause, whileAwaited } from '../long-work.ts';
@@ -92,7 +92,7 @@ export const walletKitCalls: readonly Served[] = [
             ...(!path.isTaproot && { publicKey }),
           };
         }
-        const addresses = await whileAwaited(call, mapped(pathsOf(account), addressAt));
+        const addresses = await whileAwaited(call, mappedSlowly(pathsOf(account), addressAt));
         if (addresses.length > 0) accountWithAddresses.push({ name, addressType, derivationPath, addresses });
       }
       return { accountWithAddresses };
