@@ -64,7 +64,15 @@ function partsOf({ tip, list = [], known = [], nextIndex = 0, ...rest }: Fake = 
     randomBytes: (size: number) => filled(0xff, size),
     onWritten: vi.fn(),
     chain: { tip: () => blockAt(500), blockAt },
-    channels: { ...fakeChannels(list), nextIndex, known: () => known, endedIndexes: () => [], recover },
+    channels: {
+      ...fakeChannels(list),
+      nextIndex,
+      known: () => known,
+      storedIndexes: () => known.map((data: Fake) => data.channelIndex),
+      stored: (index: number) => known.find((data: Fake) => data.channelIndex === index),
+      endedIndexes: () => [],
+      recover,
+    },
     streams: { all: () => [], get: () => undefined, put: () => note('stream'), blockConnected: vi.fn() },
     streamStore: { known: () => [], damaged: () => [] },
     wallet: {
