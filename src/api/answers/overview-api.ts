@@ -10,6 +10,7 @@ import { sliced } from '../long-lists.ts';
 import { channelBalances } from './channels/channel-balances.ts';
 import { summaryOf, type ChannelSummary } from './channels/channel-views.ts';
 import { mappedChannels, shownLive } from './channels/shown-channel.ts';
+import { prepareCloses } from './closing/outputs-by-transaction.ts';
 import { alarmsOf, hereOf } from './closing/pending-api.ts';
 import { coverOf } from './cover-view.ts';
 import { depositMark } from './deposit-notes.ts';
@@ -32,6 +33,7 @@ export const overviewApi = (node: ApiNode): Pick<NodeApi, 'overview'> => ({
 export function* overviewOf(node: ApiNode): Steps<Overview> {
   const { payments, peers, options } = node;
   const { light } = options.chain;
+  yield* prepareCloses(node);
   const here = hereOf(node);
   const summaries = yield* mappedChannels(node, [...node.channels.all()], (channel) =>
     summaryOf(node, shownLive(node, channel), here),

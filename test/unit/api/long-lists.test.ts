@@ -4,14 +4,14 @@ import { WebSocket } from 'ws';
 import { listChannels } from '../../../src/api/answers/channels/channel-list.ts';
 import { channelsApi } from '../../../src/api/answers/channels/channels-api.ts';
 import { allChannels } from '../../../src/api/answers/channels/shown-channel.ts';
-import { outputsByTransaction } from '../../../src/api/answers/closing/outputs-by-transaction.ts';
+import { outputsByTransaction, prepareCloses } from '../../../src/api/answers/closing/outputs-by-transaction.ts';
 import { pendingApi } from '../../../src/api/answers/closing/pending-api.ts';
 import { graphApi } from '../../../src/api/answers/graph-api.ts';
 import { jsonBytes } from '../../../src/api/long-lists.ts';
 import { fitsSchema, outputJson, outputJsonSteps } from '../../../src/api/output-json.ts';
 import { CALLS_PATH } from '../../../src/api/request-limits.ts';
 import { letOthersWork } from '../../../src/common/runtime/other-work.ts';
-import { atOnce, STEPS_PER_SLICE, type Steps } from '../../../src/common/runtime/slices.ts';
+import { atOnce, STEPS_PER_SLICE, STEPS_PER_STORED_CHANNEL, type Steps } from '../../../src/common/runtime/slices.ts';
 import { contract, type Output } from '../../../src/features/all/contract.ts';
 import { world } from '../../harness/api/channels-node.ts';
 import { exampleOutput, TOKEN } from '../../harness/api/fake-node.ts';
@@ -116,6 +116,15 @@ test('a slice reads only ten channels from disk', () => {
     channelStore: { indexes: () => many(7).slice(0, 10), loadIfSound() {} },
   });
   expect(counted(allChannels(node))[1]).toBe(STEPS_PER_SLICE);
+});
+
+test('the channels that have ended are read in steps before the view of a close', () => {
+  const loadIfSound = vi.fn();
+  const data = { outputs: [{ spend: { txid: new Uint8Array(32) } }] };
+  const node = fake({ channels: { all: () => [{ data }] }, channelStore: { indexes: () => [1, 2], loadIfSound } });
+  expect(counted(prepareCloses(node))[1]).toBe(2 * STEPS_PER_STORED_CHANNEL);
+  outputsByTransaction(node);
+  expect(loadIfSound).toHaveBeenCalledTimes(2);
 });
 
 test('the outputs of a channel that has ended are read from disk once', () => {

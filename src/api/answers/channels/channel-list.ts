@@ -7,6 +7,7 @@ import type { Steps } from '../../../common/runtime/slices.ts';
 import type { Input, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { mapped } from '../../long-lists.ts';
+import { prepareCloses } from '../closing/outputs-by-transaction.ts';
 import { hereOf } from '../closing/pending-api.ts';
 import { findNodeOrPeerOf } from '../refs/find-node.ts';
 import { summaryOf } from './channel-views.ts';
@@ -31,6 +32,7 @@ export function* listChannels(node: ApiNode, input: Input<'channels'>): Steps<Ou
     .map((shown) => ({ shown, urgency: urgencyOf(node, shown, alarms) }))
     .filter(({ urgency }) => urgency > 0);
   const listed = attention === true ? urgent.sort((a, b) => b.urgency - a.urgency).map(({ shown }) => shown) : matching;
+  yield* prepareCloses(node);
   const here = hereOf(node);
   return {
     channels: yield* mapped(listed.slice(offset, offset + (limit ?? Infinity)), (chosen) => {

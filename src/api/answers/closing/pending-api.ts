@@ -28,7 +28,7 @@ import type { EndingParts, OwnChannels } from '../reads.ts';
 import { adviceWithSigner, signerCodeOf } from '../signer-advice.ts';
 import { streamTransactions, streamView } from '../trade/stream-views.ts';
 import type { Here, PendingSubject } from './closing-view.ts';
-import { outputsByTransaction } from './outputs-by-transaction.ts';
+import { outputsByTransaction, prepareCloses } from './outputs-by-transaction.ts';
 import { pendingFunds, pendingView, totalsOf, type PendingFunds, type PendingView } from './pending-channel-view.ts';
 import { blocks, blocksUntil, nameOf } from './pending-view.ts';
 import { punisherOf } from './punisher.ts';
@@ -50,6 +50,7 @@ const SHARED_ANCHOR_CHILD_WEIGHT = 604;
 export function pendingApi(node: ApiNode): Pick<NodeApi, 'pending'> {
   return {
     pending: async () => {
+      await sliced(prepareCloses(node));
       const here = hereOf(node);
       const pending = [...node.channels.all()].filter(({ lifecycle }) => lifecycle !== 'normal');
       const views = await sliced(
