@@ -1,7 +1,7 @@
 /** The calls that show the graph. */
 import { Lightning } from 'lightning/generated/lightning_pb.js';
 import { sumOf, type NodeId } from '../../../../protocols/units.ts';
-import { mapped as mappedBy } from '../../../api/long-lists.ts';
+import { mapped as mappedBy, mappedSlowly } from '../../../api/long-lists.ts';
 import type { Steps } from '../../../common/runtime/slices.ts';
 import type { Node } from '../../../node/node.ts';
 import * as view from '../graph-view.ts';
@@ -91,7 +91,12 @@ export const graphCalls: readonly Served[] = [
       );
       if (edges.length === 0 && nodeId !== node.nodeId) throw notFound('unable to find node');
       const shown = edges.filter(({ isAnnounced }) => isAnnounced && includeChannels);
-      const steps = mappedBy(shown, (edge) => view.lndEdgeOf(node, edge));
+      // The first use of a peer's stored update verifies its signature.
+      const steps = mappedSlowly(
+        shown,
+        (edge) => view.lndEdgeOf(node, edge),
+        ({ own }) => own !== undefined,
+      );
       return {
         node: view.lndNodeOf(node, nodeId),
         numChannels: edges.length,
