@@ -71,7 +71,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const channels = yield* createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
   const accepted = (): AcceptedHtlc[] => payments.acceptedHtlcs();
-  const earlier = { ...channels, ...rows, dispatcher, moneyFeed, slots, accepted, revisions: given.database };
+  const earlier = { ...channels, ...rows, dispatcher, moneyFeed, slots, accepted };
   const chain = createChain(options, earlier, tasks.signal);
   damagedRows.start(chain.alarms);
   const risk: RiskAccount = new RiskAccount(options, {

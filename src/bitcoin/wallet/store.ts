@@ -40,13 +40,11 @@ const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transact
  */
 export class WalletStore {
   readonly #database: Database;
-  readonly #revisions: Pick<Database, 'revisionOf'>;
   readonly #kept = new Map<RegExp, { readonly revision: string; readonly utxos: readonly Utxo[] }>();
 
-  constructor(database: Database, revisions: Pick<Database, 'revisionOf'> = database) {
+  constructor(database: Database) {
     database.migrate('wallet', walletMigrations);
     this.#database = database;
-    this.#revisions = revisions;
   }
 
   tip(): { readonly height: number | undefined; readonly hash: string | undefined } {
@@ -96,7 +94,7 @@ export class WalletStore {
   }
 
   #keeping(tables: RegExp, read: () => readonly Utxo[]): readonly Utxo[] {
-    const [revision, kept] = [this.#revisions.revisionOf?.(tables), this.#kept.get(tables)];
+    const [revision, kept] = [this.#database.revisionOf?.(tables), this.#kept.get(tables)];
     if (kept !== undefined && kept.revision === revision) return kept.utxos;
     const skipped = new Set<string>();
     const utxos = addingSkipped(this.#database, skipped, read);

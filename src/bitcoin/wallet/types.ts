@@ -166,8 +166,6 @@ export interface FeeBump {
 
 export interface WalletOptions {
   readonly database: Database;
-  /** Tells the wallet whether it must read its UTXOs again (default: `database`). */
-  readonly revisions?: Pick<Database, 'revisionOf'>;
   readonly signer: OnchainSigner;
   /** bitcoind's name for the chain, such as 'main' or 'regtest'. */
   readonly network: string;

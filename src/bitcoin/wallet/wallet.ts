@@ -100,7 +100,7 @@ export class Wallet implements SweepWallet {
   constructor(options: WalletOptions) {
     const { database, signer, network, gapLimit = 20, waitingCloses = () => [], cold } = options;
     this.#database = database;
-    this.#store = new WalletStore(database, options.revisions);
+    this.#store = new WalletStore(database);
     this.history = new WalletHistory(database);
     this.parents = new Parents(database);
     this.spendingKeys = new SpendingKeys(database);

@@ -150,7 +150,6 @@ export class ValidatingSigner {
     });
     const wallet: Wallet = new Wallet({
       database,
-      revisions: options.database,
       signer: keys.onchain,
       network: chainName,
       gapLimit: options.addressGap ?? WALLET_GAP,

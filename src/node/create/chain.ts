@@ -5,7 +5,7 @@ import { persistentChain } from '../../bitcoin/chain/backend.ts';
 import { parseDescriptor } from '../../bitcoin/cold/descriptor.ts';
 import { claimSignerOf } from '../../bitcoin/sweep/claim-signer.ts';
 import { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
-import { Wallet, type WalletOptions } from '../../bitcoin/wallet/wallet.ts';
+import { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import { Alarms } from '../../common/alarms/alarms.ts';
 import { ChainAlarms } from '../../common/alarms/chain-alarms.ts';
 import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
@@ -36,8 +36,7 @@ import { overriding } from '../gate/overriding.ts';
 export function createChain(
   options: NodeOptions,
   earlier: Pick<CoreParts, 'channels' | 'streams' | 'dispatcher' | 'moneyFeed' | 'slots'> &
-    Pick<FeeReserveOptions, 'accepted'> &
-    Required<Pick<WalletOptions, 'revisions'>>,
+    Pick<FeeReserveOptions, 'accepted'>,
   stopping: AbortSignal,
 ): ChainParts {
   const { database, signer, chain, chainName, clock, logger, events, schedule, cold } = options;
@@ -73,7 +72,6 @@ export function createChain(
   });
   const wallet: Wallet = new Wallet({
     database,
-    revisions: earlier.revisions,
     signer: signer.onchain,
     network: chainName,
     gapLimit: options.addressGap ?? 100,

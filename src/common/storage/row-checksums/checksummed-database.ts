@@ -60,6 +60,10 @@ export class ChecksummedDatabase implements Database {
     return this.#inner.all(sql, ...parameters);
   }
 
+  revisionOf(tables: RegExp): string | undefined {
+    return this.#inner.revisionOf?.(tables);
+  }
+
   reading<T>(work: () => T): T {
     return this.#inner.reading(work);
   }
