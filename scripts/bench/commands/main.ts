@@ -66,7 +66,7 @@ const rows: readonly Row[] = [
   ),
   ...rowsOf('alice', [bin('alice')], ['getinfo']),
   ...rowsOf('./scripts/runnel', [resolve('scripts/runnel')], ['getinfo']),
-  ...(hasLnd ? rowsOf('lncli', [bin('lnd-cli')], LNCLI) : []),
+  ...(hasLnd ? rowsOf('lncli', [bin('carol-cli')], LNCLI) : []),
   ...(baseline === undefined
     ? []
     : rowsOf(

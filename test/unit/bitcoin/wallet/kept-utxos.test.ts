@@ -11,6 +11,7 @@ import { ChecksummedDatabase } from '../../../../src/common/storage/row-checksum
 import { runAgain } from '../../../../src/common/storage/statements.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { NODE_CHECKSUMS } from '../../../../src/features/all/node.ts';
+import { overriding } from '../../../../src/node/gate/overriding.ts';
 import { foreignScript, foreignTransaction, newWallet, scriptOf, TestChain } from '../../../harness/wallet/fixtures.ts';
 
 const request = { outputs: [{ script: foreignScript, amountSat: 15_000n }], feeratePerKw: 253, reference: 'a' };
@@ -20,7 +21,10 @@ function funded(database: Database = openRewindable()) {
   const [wallet, chain] = [newWallet(database), new TestChain()];
   const outputs = Array.from({ length: 30 }, () => ({ script: scriptOf(0, 0), amountSat: 10_000n }));
   wallet.handleChainEvent(chain.mine([foreignTransaction(outputs)]));
-  const [kept, uncached] = [new WalletStore(database), new WalletStore(database, {})];
+  const [kept, uncached] = [
+    new WalletStore(database),
+    new WalletStore(overriding(database, { revisionOf: () => undefined })),
+  ];
   const check = (): void => expect(kept.utxos()).toEqual(uncached.utxos());
   check();
   return { database, wallet, chain, kept, check };
