@@ -91,7 +91,7 @@ const CHAIN_OLD: PaymentFailure = {
   advice: 'Try again when it has them; `runnel doctor` says what it waits for',
 };
 
-const CANCELED: PaymentFailure = { code: 'canceled', message: 'the caller canceled the payment' };
+export const CANCELED: PaymentFailure = { code: 'canceled', message: 'the caller canceled the payment' };
 
 /** Ignores an event about a part that has already succeeded or failed. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
@@ -114,11 +114,6 @@ const end = [
   { guard: and(['isProbeAnswered', 'isLastOutstanding']), target: 'probed', actions: 'noteArrival' },
   { guard: and([not('mayRetry'), 'isLastOutstanding']), target: 'failed', actions: ['notePartFailure', 'noteEnd'] },
   { guard: not('mayRetry'), target: 'failing', actions: ['notePartFailure', 'noteEnd'] },
-] as const;
-
-const cancel = [
-  { guard: 'isNothingOut', target: 'failed', actions: 'noteCanceled' },
-  { target: 'failing', actions: 'noteCanceled' },
 ] as const;
 
 /**
@@ -225,7 +220,6 @@ export const paymentMachine = setup({
         search: { actions: 'findFirstRoutes' },
         routesFound: { target: 'sending', actions: 'sendParts' },
         routeGiven: { target: 'guided', actions: 'sendParts' },
-        cancel,
         channelFull: { target: 'queued', actions: 'awaitChannel' },
         routeBusy: { target: 'queued', actions: 'awaitRoute' },
         noRoute: [
@@ -244,7 +238,10 @@ export const paymentMachine = setup({
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
-        cancel,
+        cancel: [
+          { guard: 'isNothingOut', target: 'failed', actions: 'noteCanceled' },
+          { target: 'failing', actions: 'noteCanceled' },
+        ],
         giveUp: [
           { guard: and([not('isNothingOut'), 'isRouteBusy']), target: 'failing', actions: 'noteBusy' },
           { guard: not('isNothingOut'), target: 'failing', actions: 'noteFull' },

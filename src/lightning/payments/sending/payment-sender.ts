@@ -1,5 +1,5 @@
 import type { SlotKind } from '../../../../machines/channel/commitments/balances.ts';
-import { outstanding } from '../../../../machines/payment/payment.machine.ts';
+import { CANCELED, outstanding } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentEffect, PaymentEvent, PaymentPart } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
@@ -126,7 +126,11 @@ export class PaymentSender {
     const payment = this.retrying(paymentHash, paymentIndex);
     if (payment === undefined) return;
     this.#queue.drop(payment);
-    this.#send(payment, { type: 'cancel' });
+    // A search that still waits for its turn ends without a route.
+    this.#send(
+      payment,
+      payment.actor.state === 'routing' ? { type: 'noRoute', failure: CANCELED } : { type: 'cancel' },
+    );
   }
 
   /** Returns the part that makes a new one unnecessary: one that has paid the hash, or that the same key has sent. */
