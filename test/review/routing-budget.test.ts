@@ -70,6 +70,13 @@ it.each(['a hub with discounts', 'parallel channels with inbound fees'])(
   },
 );
 
+it('crafted discounts slow down only the first search of an MPP plan', () => {
+  const small = [1n, 2n, 3n].map((id) => localChannel(id, 'bob', { spendableMsat: 40_000_000n }));
+  const [router, budget] = [routerBeside('a hub with discounts', SIZE, small), new SearchBudget(STEPS)];
+  expect(router.findParts({ ...TERMS, payee: idOf('carol') }, 16, budget).found).toBe(true);
+  expect(budget.spent).toBeLessThan(STEPS / 2);
+});
+
 it('a search that has spent its budget says so, and does not claim that there is no route', () => {
   const [router, request] = [routerBeside('a hub with discounts'), { ...TERMS, payee: idOf('exit') }];
   for (const steps of [0, 100, 1_000]) {

@@ -3,6 +3,7 @@
 import { expect, it, vi } from 'vitest';
 import { LiveChannel } from '../../src/lightning/channels/live-channel.ts';
 import { mine } from '../harness/endings/endings.ts';
+import { Bench } from '../harness/signer/bench.ts';
 import { signerLine } from '../harness/signer/line.ts';
 
 it('reads no idle channel for a block or a payment, and no waiting preimage without a block', async () => {
@@ -35,3 +36,19 @@ it('reads no idle channel for a block or a payment, and no waiting preimage with
   vi.spyOn(signer.signer.feed, 'height', 'get').mockReturnValue(idle.data.confirmation!.blockHeight - 1);
   expect(ledger.unreadyChannels()).toContain(idle);
 });
+
+it.each(['before', 'after'])(
+  'uses a preimage that came %s a force close, without waiting for a block',
+  async (when) => {
+    const bench = await Bench.start();
+    const channelIndex = await bench.open({ by: 'peer' }, 1);
+    const htlc = bench.htlc(80_000n, 60);
+    await bench.offer(channelIndex, 'peer', [htlc]);
+    const requests = [
+      { type: 'preimage', channelIndex, id: 0n, paymentPreimage: bench.preimageOf(htlc) },
+      { type: 'forceClose', channelIndex },
+    ] as const;
+    for (const request of when === 'before' ? requests : requests.toReversed()) await bench.ask(request);
+    expect(bench.context.channels.get(channelIndex)?.htlcs.get('received', 0n)?.removal?.kind).toBe('fulfilled');
+  },
+);
