@@ -47,6 +47,8 @@ export class PaymentSender {
   readonly #timers: Tasks;
   readonly #queue: PaymentQueue;
   readonly #busy: BusyHops;
+  /** The payments in the state `routing` whose search has yet to run, oldest first, each with its `isFirst`. */
+  readonly #unsearched = new Map<LivePayment, boolean>();
   #stepsInTurn = 0;
   readonly parts: PartSender;
   readonly budgets: Budgets;
@@ -160,7 +162,7 @@ export class PaymentSender {
 
   /**
    * Runs at the start of a turn, and follows up on requests from earlier turns that got no response.
-   * - A route search that did not fit into its turn runs now.
+   * - A payment that still waits for its route search ends at its deadline.
    * - For an unanswered HTLC request, we check whether the channel has offered the HTLC. Every onion is unique, so we
    *   recognize the HTLC by the hash of its onion.
    */
@@ -168,17 +170,24 @@ export class PaymentSender {
     for (const payment of this.#live.asking()) {
       if (payment.actor.state !== 'routing') this.parts.reconcile(payment);
       else if (this.#options.clock.now() >= payment.actor.data.deadlineMs) this.#send(payment, SEARCHED_TOO_LATE);
-      else if (this.#maySearch()) this.#send(payment, { type: 'search' });
     }
   }
 
   get hasQueued(): boolean {
-    return this.#queue.size > 0 || this.#busy.hasWaiting;
+    return this.#unsearched.size > 0 || this.#queue.size > 0 || this.#busy.hasWaiting;
   }
 
-  /** Resumes one queued payment whose wait for a free HTLC slot is over. Returns false if no payment is ready. */
+  /**
+   * Resumes one payment whose wait for a route search or a free HTLC slot is over. Returns false if no payment is ready.
+   * This runs at the end of a turn, so that a `cancel` in that turn comes before the next attempt.
+   */
   continueQueued(): boolean {
     if (this.hasQueued && !this.#maySearch()) return false;
+    const [unsearched] = this.#unsearched;
+    if (unsearched !== undefined) {
+      this.#search(...unsearched);
+      return true;
+    }
     const queued = this.#queue.takeNext((slot) => this.#options.directory.fullChannels(slot));
     const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
@@ -227,6 +236,7 @@ export class PaymentSender {
   reset(): void {
     this.stop();
     this.#stepsInTurn = 0;
+    this.#unsearched.clear();
     this.#live.clear();
     this.#touched.clear();
     this.#written.clear();
@@ -234,6 +244,7 @@ export class PaymentSender {
     this.#options.store.paymentIndexes.reset();
     this.#options.purchases.reset();
     this.#load();
+    if (this.#unsearched.size > 0) this.#requestTurn();
   }
 
   #load(): void {
@@ -246,7 +257,7 @@ export class PaymentSender {
       // We do not store which channel the payment was waiting for, so we queue the payment under the dummy channel id
       // 0. That dummy channel is never full, so the next turn dequeues the payment and searches for a route again.
       if (row.state === 'queued') this.#queue.add(0n, payment);
-      if (row.state === 'routing') this.#requestTurn();
+      if (row.state === 'routing') this.#unsearched.set(payment, row.data.parts.length === 0);
     }
   }
 
@@ -265,6 +276,7 @@ export class PaymentSender {
     this.#touch(payment);
     const before = payment.actor.state;
     const effects = payment.actor.send(event);
+    if (payment.actor.state !== 'routing') this.#unsearched.delete(payment);
     if (payment.actor.state !== 'queued') this.#busy.stopWaiting(payment);
     if (payment.actor.state !== before) this.#notifyCompleted(payment);
     for (const effect of effects) this.#perform(payment, effect);
@@ -295,7 +307,8 @@ export class PaymentSender {
   #perform(payment: LivePayment, effect: PaymentEffect): void {
     switch (effect.type) {
       case 'findRoutes':
-        if (this.#maySearch()) this.#search(payment, effect.isFirst);
+        if (this.#unsearched.size === 0 && this.#maySearch()) this.#search(payment, effect.isFirst);
+        else this.#unsearched.set(payment, effect.isFirst);
         return;
       case 'awaitChannel':
         if (this.#queue.size < MAX_QUEUED) this.#queue.add(effect.shortChannelId, payment, effect.slot);
@@ -334,7 +347,7 @@ export class PaymentSender {
     return false;
   }
 
-  /** The timer's callback runs in a turn, which begins with `reconcile`. */
+  /** The timer's callback runs in a turn, which ends with `continueQueued`. */
   #requestTurn(): void {
     if (this.#timers.timeOf(NEXT_TURN) === undefined) this.#timers.after(0, () => {}, NEXT_TURN);
   }

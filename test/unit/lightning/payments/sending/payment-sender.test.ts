@@ -111,6 +111,7 @@ describe('payments whose searches are hard', () => {
       expect(clock.nextDueMs).toBe(clock.now());
       clock.advance(0);
       payments.reconcile();
+      while (payments.continueQueued());
       commit();
     };
     return { ...all, findParts, states, nextTurn };
@@ -129,6 +130,17 @@ describe('payments whose searches are hard', () => {
     expect(findParts).toHaveBeenCalledTimes(4);
     nextTurn();
     expect([states(...seeds), offers.length]).toEqual([seeds.map(() => 'failed'), seeds.length]);
+  });
+
+  it('search before a payment that begins in a later turn', () => {
+    const { payments, pay, commit, world, states } = hardSearches();
+    world.result = noRoute();
+    for (const seed of [1, 2, 3, 4]) pay(seed);
+    commit();
+    pay(5);
+    while (payments.continueQueued());
+    commit();
+    expect(states(3, 4, 5)).toEqual(['failed', 'failed', 'routing']);
   });
 
   it('can be canceled, time out, and survive a discarded turn while they wait', () => {
