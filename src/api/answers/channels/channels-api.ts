@@ -90,28 +90,33 @@ export function channelsApi(node: ApiNode): Methods {
       };
       // If one channel cannot have the policy, no channel is changed.
       if (chosen.length > POLICIES_PER_TURN) chosen.forEach(planOf);
+      const liveOf = (some: readonly LiveChannel[]): LiveChannel[] =>
+        some.flatMap(({ index }) => node.channels.get(index) ?? []);
       const channels: Output<'setpolicy'>['channels'] = [];
       for (let start = 0; start < chosen.length; start += POLICIES_PER_TURN) {
-        const plan = await node.dispatcher
-          .inTurn(() => {
-            const live = chosen
-              .slice(start, start + POLICIES_PER_TURN)
-              .flatMap(({ index }) => node.channels.get(index) ?? []);
-            const planned = live.map(planOf);
-            for (const each of planned) node.balanceFees.choose(each.channel, each.changes);
-            return planned;
-          })
-          .catch((error: unknown) => {
-            throw withProgress(error, channels.length, chosen.length);
+        // Each policy is written at once, so it takes effect and must be announced even if the turn then fails.
+        const changed: LiveChannel[] = [];
+        let isComplete = false;
+        try {
+          await node.dispatcher.inTurn(() => {
+            for (const each of liveOf(chosen.slice(start, start + POLICIES_PER_TURN)).map(planOf)) {
+              node.balanceFees.choose(each.channel, each.changes);
+              changed.push(each.channel);
+            }
+            isComplete = true;
           });
-        for (const { channel } of plan) {
-          node.balanceFees.policyChanged(channel);
-          const { data, isUsable } = channel;
-          channels.push({
-            channelId: hexOf(channelIdOf(data)),
-            ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
-            policy: localPolicy(node, data, !isUsable),
-          });
+        } catch (error) {
+          if (!isComplete) throw withProgress(error, channels.length + changed.length, chosen.length);
+        } finally {
+          for (const channel of liveOf(changed)) {
+            node.balanceFees.policyChanged(channel);
+            const { data, isUsable } = channel;
+            channels.push({
+              channelId: hexOf(channelIdOf(data)),
+              ...(data.shortChannelId !== undefined && { shortChannelId: formatScid(data.shortChannelId) }),
+              policy: localPolicy(node, data, !isUsable),
+            });
+          }
         }
       }
       return { channels };
