@@ -1,5 +1,7 @@
 /** Made by a model. Much can happen while a long call waits for its token's earlier ones. */
+import { once } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket } from 'ws';
 import { Answerer } from '../../src/api/answerer.ts';
 import { ApiError } from '../../src/api/errors.ts';
 import { EventHub } from '../../src/api/events.ts';
@@ -47,4 +49,23 @@ it('shows a token nothing that was read after its revocation', async () => {
   });
   finish();
   expect((await Promise.all(responses)).map(({ status }) => status)).toEqual([401, 401]);
+});
+
+it('shows a token nothing on a stream of calls that was read after its revocation', async () => {
+  const { finish, events, answerer } = slowNode();
+  const valid = vi.fn((): Token => fake({ id: 1, name: 'app', can: ['read'] }));
+  const limited = { find: () => valid(), valid, isValid: () => true };
+  const server = await createApiServer(fake({ events, token: TOKEN, limited, logger: fakeLogger() }), answerer);
+  onTestFinished(() => server.close());
+  const socket = new WebSocket(`ws://127.0.0.1:${await server.listen(0)}/v1/calls`, ['runnel', 'token.0a']);
+  onTestFinished(() => socket.terminate());
+  await once(socket, 'open');
+  const answer = vi.spyOn(answerer, 'answer');
+  socket.send('[{"id":1,"method":"graph"}]');
+  await vi.waitFor(() => expect(answer).toHaveBeenCalled(), 20_000);
+  valid.mockImplementation(() => {
+    throw new ApiError('unauthorized', 'token_revoked', 'the token app was revoked');
+  });
+  finish();
+  expect(JSON.parse(String((await once(socket, 'message'))[0]))).toMatchObject([{ id: 1, status: 401 }]);
 });

@@ -75,6 +75,8 @@ export class CallConnection {
       this.#admit();
       const { name, json } = readCall(call, frameBytes);
       const output = await answerer.answer({ name, json, caller: this.caller, hangup: this.#hangup });
+      // A token may have queued many such calls before it was revoked.
+      if (isLongMethod(name) && this.caller !== undefined) this.#parts.limited.valid(this.caller.id);
       if (longListsOf(output).length === 0) this.#writer.write(JSON.stringify({ id, output }));
       else {
         const bytes = await sliced(jsonBytes(output as object));
