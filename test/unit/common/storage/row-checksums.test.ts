@@ -10,6 +10,7 @@ import type { Database } from '../../../../src/common/storage/database.ts';
 import { RecordingDatabase } from '../../../../src/common/storage/recording-database.ts';
 import { ChecksummedDatabase } from '../../../../src/common/storage/row-checksums/checksummed-database.ts';
 import type { ChecksumRules } from '../../../../src/common/storage/row-checksums/covered-table.ts';
+import { dropChecksums } from '../../../../src/common/storage/row-checksums/triggers.ts';
 import { runAgain, type Statement } from '../../../../src/common/storage/statements.ts';
 import { applyFlips, columnsOf, drawFlip } from '../../../../src/devnet/testing/hostile/faults/bit-flips.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
@@ -293,6 +294,36 @@ describe('no damage is reported', () => {
     const before = dump(file);
     expect([opened(file).reports, dump(file)]).toEqual([[], before]);
     expect(file.all('SELECT list FROM row_checksums').map(Object.values).join()).toBe('bills,notes,utxos,utxos');
+  });
+
+  it('after random transactions that write the same rows many times, whose checksums equal new ones', () => {
+    const { file, database, reports } = filled();
+    const random = new Seeded('many notes');
+    const [place, hash] = [() => random.below(3), () => `x'0${random.below(3)}'`];
+    const state = () => `'${random.pick(['open', 'held', 'paid'])}'`;
+    const writes = [
+      () =>
+        `INSERT INTO utxos VALUES ('aa', ${place()}, 1, NULL, '') ON CONFLICT DO UPDATE SET amount_sat = ${place()}`,
+      () => `INSERT OR REPLACE INTO utxos VALUES ('aa', ${place()}, ${place()}, x'', NULL)`,
+      () => `UPDATE OR IGNORE utxos SET place = ${place()} WHERE place = ${place()}`,
+      () => `DELETE FROM utxos WHERE place = ${place()}`,
+      () => `INSERT OR IGNORE INTO bills VALUES (${hash()}, ${state()}, 1)`,
+      () => `UPDATE bills SET state = ${state()}, amount_msat = amount_msat + 1 WHERE hash = ${hash()}`,
+      () => `UPDATE OR IGNORE bills SET hash = ${hash()}, state = ${state()} WHERE hash = ${hash()}`,
+      () => `DELETE FROM bills WHERE hash = ${hash()}`,
+      () => `INSERT INTO notes VALUES (${random.pick(["''", 'NULL', "'a'"])})`,
+      () => 'DELETE FROM notes WHERE rowid = (SELECT max(rowid) FROM notes)',
+    ];
+    for (let round = 0; round < 100; round++) {
+      database.transaction(() => {
+        for (let left = random.below(12); left > 0; left--) database.run(random.pick(writes)());
+      });
+      const written = dump(file);
+      file.transaction(() => dropChecksums(file));
+      database.cover();
+      expect(written).toEqual(dump(file));
+    }
+    expect(reports).toEqual([]);
   });
 
   it('after another program has written rows, which then get checksums', () => {
