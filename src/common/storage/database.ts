@@ -51,7 +51,6 @@ export interface Database {
    * Two calls return the same text only if the tables have the same rows at both times, so a reader may keep what it has
    * decoded for that long. `tables` is a constant that matches their names in SQL, and the names of all tables whose
    * triggers or foreign keys write to them. Scripts, rollbacks and other connections are accounted for.
-   * `ChecksummedDatabase` lacks this method, so ask the database beneath it.
    */
   revisionOf?(tables: RegExp): string | undefined;
   /** Runs a component's pending migrations. New migrations may only be appended to the list. */
