@@ -11,12 +11,17 @@ import type { Database } from '../common/storage/database.ts';
 type Call = (...parameters: readonly unknown[]) => Promise<Record<string, unknown>>;
 
 const LEDGER = /^(?:payments|invoices|circuits|channels|journal|streams|entries|wallet_|archived_|noted_shares)/;
-/** These methods take long, and other work meets damaged rows meanwhile. `feed` names its own skipped rows. */
+/**
+ * These methods take long, and other work meets damaged rows meanwhile. Each pattern matches the tables that its method
+ * reads, and the lists of its response. `feed` names its own skipped rows.
+ */
 const TABLES: Readonly<Record<string, RegExp>> = {
   books: LEDGER,
   bookdays: LEDGER,
   bookentries: LEDGER,
   inbox: /^(?:inbox|messages)/,
+  graph: /^(?:gossip_|peer_aliases|nodes|channels)/,
+  utxos: /^(?:wallet_|utxos)/,
   feed: /^$/,
 };
 /** The first of these fields that an entry has identifies the entry. */
